@@ -8,8 +8,8 @@ public final class TestBroker: Sendable {
     public let prometheusPorts: [Int]
     private let process: ChildProcess
 
-    /// How long a broker may take to accept connections. A RabbitMQ on a busy machine takes tens of seconds.
-    private static let startDeadline = Duration.seconds(240)
+    /// How long a broker may take to accept connections. A RabbitMQ on a busy machine has taken over 90 seconds.
+    private static let startDeadline = Duration.seconds(600)
 
     private init(_ process: ChildProcess) async throws {
         self.process = process

@@ -27,7 +27,7 @@ import urllib.request
 
 import rabbitmq_release
 
-START_SECONDS = 90
+START_SECONDS = 180
 POLL_SECONDS = 0.1
 ATTEMPTS = 3
 
@@ -273,6 +273,7 @@ class Cluster:
 
 
 def started(arguments, data, holder):
+    is_first_start = not os.listdir(data)
     for attempt in range(ATTEMPTS):
         cluster = Cluster(arguments, data)
         try:
@@ -283,8 +284,9 @@ def started(arguments, data, holder):
             cluster.kill()
             if attempt == ATTEMPTS - 1:
                 raise
-            # What half a cluster wrote names ports and nodes that are no more.
-            if not arguments.data and arguments.nodes > 1:
+            # Half a cluster has written down ports and nodes that are gone. And RabbitMQ 3.10 leaves all feature flags
+            # off if its first start was cut short (findings/cut-first-start-leaves-flags-off.sh).
+            if is_first_start:
                 shutil.rmtree(data)
                 os.makedirs(data)
         except BaseException:
