@@ -7,6 +7,8 @@ NODES = 3
 # How long anything may take in a round before the run fails.
 ROUND_SECONDS = 60
 LOOK_SECONDS = 0.02
+# A node that does not answer a look is asked again; a fault is injected only once, and a restart waits for the disk.
+ANSWER_SECONDS = 10
 
 
 class Failed(Exception):
@@ -44,7 +46,7 @@ class Cluster:
         if body is not None:
             request.method, request.data = "POST", json.dumps(body).encode()
             request.add_header("Content-Type", "application/json")
-        with urllib.request.urlopen(request, timeout=10) as reply:
+        with urllib.request.urlopen(request, timeout=ANSWER_SECONDS if body is None else ROUND_SECONDS) as reply:
             text = reply.read()
             return json.loads(text) if text else None
 
