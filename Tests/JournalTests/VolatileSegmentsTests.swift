@@ -52,6 +52,15 @@ struct VolatileSegmentsTests {
         #expect(segments.residentBytes <= 10 * VolatileSegments.segmentBytes)
     }
 
+    @Test("the segment of packed records is given up with the last of them")
+    func packedAndGone() {
+        let segments = VolatileSegments()
+        let packed = segments.pack(segments.allocate(100))
+        #expect(segments.occupiedBytes == 2 * VolatileSegments.segmentBytes)
+        segments.release(packed)
+        #expect(segments.occupiedBytes == VolatileSegments.segmentBytes)
+    }
+
     @Test("a consumer that keeps up needs one segment")
     func rewinds() {
         let segments = VolatileSegments()

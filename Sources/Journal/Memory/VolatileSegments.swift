@@ -30,7 +30,7 @@ public final class VolatileSegments {
     private var freeSlots: [Int] = []
     private var spares: [UnsafeMutableRawPointer] = []
     @exclusivity(unchecked) @usableFromInline var active: Int
-    /// Where lone records are packed together; nil before the first.
+    /// Where lone records are packed together; nil while there are none.
     private var packing: Int?
 
     /// Memory held, spare segments included, in bytes.
@@ -114,9 +114,10 @@ public final class VolatileSegments {
 
     @usableFromInline
     func emptied(_ slot: Int) {
-        if slot == active || slot == packing {
+        if slot == active {
             segments[slot].used = 0
         } else {
+            if slot == packing { packing = nil }
             close(slot)
         }
     }
@@ -152,10 +153,8 @@ public final class VolatileSegments {
 
     private func packingSegment(for size: Int) -> Int {
         if let packing, segments[packing].used + size <= segments[packing].capacity { return packing }
-        let full = packing
         let slot = openSegment(capacity: Self.segmentBytes)
         packing = slot
-        if let full, segments[full].live == 0 { close(full) }
         return slot
     }
 
