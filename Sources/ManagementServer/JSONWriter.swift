@@ -33,9 +33,10 @@ struct JSONWriter: Encoder {
 
 /// The JSON text written so far.
 private final class JSONText {
-    var bytes: [UInt8] = []
+    // Unchecked: the checks took a third of the time of a long list.
+    @exclusivity(unchecked) var bytes: [UInt8] = []
     /// For each open object or array, the character that closes it, and whether it has items.
-    private var open: [(end: UInt8, hasItems: Bool)] = []
+    @exclusivity(unchecked) private var open: [(end: UInt8, hasItems: Bool)] = []
 
     /// Begins an object or array, unless the value at this level has begun one already.
     func open(_ start: UInt8, _ end: UInt8, at level: Int) {
@@ -63,7 +64,16 @@ private final class JSONText {
 
     func write(_ value: String) {
         bytes.append(UInt8(ascii: "\""))
-        for byte in value.utf8 {
+        var value = value
+        value.withUTF8 { text in
+            let isPlain = text.allSatisfy { $0 >= 0x20 && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\") }
+            if isPlain { bytes += text } else { writeEscaped(text) }
+        }
+        bytes.append(UInt8(ascii: "\""))
+    }
+
+    private func writeEscaped(_ text: UnsafeBufferPointer<UInt8>) {
+        for byte in text {
             switch byte {
             case UInt8(ascii: "\""), UInt8(ascii: "\\"):
                 bytes.append(UInt8(ascii: "\\"))
@@ -76,7 +86,6 @@ private final class JSONText {
                 bytes.append(byte)
             }
         }
-        bytes.append(UInt8(ascii: "\""))
     }
 
     func write(_ value: Bool) { bytes += (value ? "true" : "false").utf8 }
