@@ -44,6 +44,34 @@ import Testing
         #expect(try QueuePageRequest(vhost: "other").page(of: queues).totalCount == 1)
     }
 
+    @Test(
+        "the pages of a long sorted list are the parts of that list, also where most values are equal",
+        arguments: [1, 7, 100], [false, true])
+    func longList(pageSize: Int, descending: Bool) throws {
+        let many = (0..<500).map { number in
+            var queue = QueueInfo(vhost: "/", name: "q\(number * 37 % 500)")
+            queue.messagesReady = number % 11 == 0 ? nil : number % 3 == 0 ? number : 0
+            return queue
+        }
+        let paged = try (1...500 / pageSize + 1).flatMap { page in
+            try QueuePageRequest(page: page, pageSize: pageSize, sort: .messagesReady, descending: descending)
+                .page(of: many).items
+        }
+        #expect(paged.map(\.name) == many.sorted(by: .messagesReady, descending: descending).map(\.name))
+    }
+
+    @Test("a list that names one queue again and again still gives its page")
+    func equalQueues() throws {
+        let same = Array(repeating: queues[0], count: 1000)
+        #expect(try QueuePageRequest(page: 9, pageSize: 5, sort: .name).page(of: same).items.count == 5)
+    }
+
+    @Test("an item that is gone by the time a page is described no longer counts")
+    func goneItem() {
+        let page = Page(whole: [1, 2, 3]).replacingItems(by: ["one", "three"])
+        #expect(page.isWhole && page.totalCount == 2 && page.filteredCount == 2)
+    }
+
     @Test("sizes and pages out of range are brought into it")
     func ranges() {
         let request = QueuePageRequest(page: -3, pageSize: 10_000)

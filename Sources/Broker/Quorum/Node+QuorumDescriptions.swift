@@ -19,16 +19,11 @@ extension Node {
 
     private func isOnline(_ node: UInt32) -> Bool { node == number || replicas.upNodes.contains(node) }
 
-    /// A quorum queue as its member here knows it; without one, what the metadata says.
-    func quorumInfo(of queue: ClassicQueue) -> QueueInfo {
-        var info = placeholder(of: queue)
-        let holders = quorumHolders(of: queue)
-        info.members = holders.map(nodeName)
-        info.online = holders.filter(isOnline).map(nodeName)
-        guard let member = quorum.member(queue.id) else {
-            info.node = nil
-            return info
-        }
+    /// The figures of a quorum queue as its member here knows them; none without a member.
+    func quorumFigures(of queue: ClassicQueue) -> QueueInfo {
+        var info = QueueInfo(vhost: queue.virtualHost.name, name: queue.name)
+        info.type = QuorumSettings.type
+        guard let member = quorum.member(queue.id) else { return info }
         info.leader = member.leader.map(nodeName)
         info.node = info.leader
         info.state = member.leader == nil ? "minority" : "running"
@@ -39,7 +34,16 @@ extension Node {
         info.consumers = member.machine.consumerCount
         info.memory = member.machine.residentBytes
         info.messageStats = queue.readings.stats(member.counters, withPublisher: false)
-        info.consumerDetails = member.machine.consumers(limit: Limits.consumersListed).map { consumer in
+        return info
+    }
+
+    /// Adds a quorum queue's members, and its consumers if this node has a member.
+    func describeMembersAndConsumers(of queue: ClassicQueue, in info: inout QueueInfo) {
+        let holders = quorumHolders(of: queue)
+        info.members = holders.map(nodeName)
+        info.online = holders.filter(isOnline).map(nodeName)
+        info.consumerDetails = quorum.member(queue.id)?.machine.consumers(limit: Limits.consumersListed).map {
+            consumer in
             var details = ConsumerInfo(consumerTag: consumer.tag)
             details.queue = ObjectID(vhost: queue.virtualHost.name, name: queue.name)
             details.prefetchCount = consumer.isAutomaticAck ? 0 : Int(consumer.prefetch)
@@ -49,7 +53,6 @@ extension Node {
             details.activityStatus = "up"
             return details
         }
-        return info
     }
 
     /// A watched quorum queue as a timeline shows it.

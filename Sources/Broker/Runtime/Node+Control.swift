@@ -30,9 +30,23 @@ extension Node {
         queue.putBack(entry)
     }
 
-    /// Visits every queue that there is now in the order of declaration, some in each tick, then calls `finished`.
-    func visitQueues(_ visit: @escaping (ClassicQueue) -> Void, finished: @escaping () -> Void) {
-        inTicks(queueList.all, { if !$0.isDeleted { visit($0) } }, finished: finished)
+    /// Visits every queue that there is now in the order of declaration, some in each tick, then calls `finished`. By
+    /// default a visit must be as quick as reading counters.
+    func visitQueues(
+        perSlice: Int = Limits.countedPerSlice, _ visit: @escaping (ClassicQueue) -> Void,
+        finished: @escaping () -> Void
+    ) {
+        // With its gaps: a copy without them would hold the loop.
+        self.visit(queueList.slots, perSlice: perSlice, visit, finished: finished)
+    }
+
+    /// The same for some queues; gaps and deleted queues are skipped.
+    func visit(
+        _ queues: some Collection<ClassicQueue?>, perSlice: Int, _ visit: @escaping (ClassicQueue) -> Void,
+        finished: @escaping () -> Void
+    ) {
+        inTicks(
+            queues, perSlice: perSlice, { if let queue = $0, !queue.isDeleted { visit(queue) } }, finished: finished)
     }
 
     /// Visits the clients' connections, some in each tick, then calls `finished`.
@@ -48,13 +62,14 @@ extension Node {
     }
 
     private func inTicks<Element>(
-        _ elements: [Element], _ visit: @escaping (Element) -> Void, finished: @escaping () -> Void
+        _ elements: some Collection<Element>, perSlice: Int = Limits.listedPerSlice,
+        _ visit: @escaping (Element) -> Void, finished: @escaping () -> Void
     ) {
         var rest = elements[...]
         later(
             .control { _ in
-                for element in rest.prefix(Limits.listedPerSlice) { visit(element) }
-                rest = rest.dropFirst(Limits.listedPerSlice)
+                for element in rest.prefix(perSlice) { visit(element) }
+                rest = rest.dropFirst(perSlice)
                 if rest.isEmpty { finished() }
                 return rest.isEmpty
             })

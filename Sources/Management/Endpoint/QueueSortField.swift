@@ -58,27 +58,9 @@ public enum QueueSortField: String, Hashable, Sendable, CaseIterable {
 }
 
 extension [QueueInfo] {
-    /// The queues sorted by a field. Missing values come last in both directions. Equal values are sorted by queue id,
-    /// so that rows do not jump between two refreshes. O(n log n).
+    /// The queues sorted by a field, in the order of ``QueueSortKey/isBefore(_:descending:)``. O(n log n).
     public func sorted(by field: QueueSortField, descending: Bool = false) -> [QueueInfo] {
-        let keys = map { (number: field.number(of: $0), text: field.text(of: $0)) }
-        let order = indices.sorted { left, right in
-            if let before = Self.isBefore(keys[left].number, keys[right].number, descending) { return before }
-            if let before = Self.isBefore(keys[left].text, keys[right].text, descending) { return before }
-            return self[left].id < self[right].id
-        }
-        return order.map { self[$0] }
-    }
-
-    /// Whether one value comes before another; `nil` if they are equal.
-    private static func isBefore<Reading: Comparable>(_ left: Reading?, _ right: Reading?, _ descending: Bool)
-        -> Bool?
-    {
-        switch (left, right) {
-        case (nil, nil): nil
-        case (_?, nil): true
-        case (nil, _?): false
-        case (let left?, let right?): left == right ? nil : (left < right) != descending
-        }
+        let keys = map { QueueSortKey($0, by: field) }
+        return indices.sorted { keys[$0].isBefore(keys[$1], descending: descending) }.map { self[$0] }
     }
 }

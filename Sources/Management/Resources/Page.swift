@@ -33,11 +33,25 @@ public struct Page<Item> {
 
     /// Cuts one page out of a complete list; a page past the end is empty.
     init(slicing filtered: [Item], page: Int, pageSize: Int, totalCount: Int) {
+        self.init(
+            items: Array(filtered[Self.range(of: page, pageSize: pageSize, among: filtered.count)]), page: max(1, page),
+            pageSize: max(1, pageSize), filteredCount: filtered.count, totalCount: totalCount)
+    }
+
+    /// Where a page lies in a list of `count` items; an empty range for a page past the end.
+    static func range(of page: Int, pageSize: Int, among count: Int) -> Range<Int> {
         let size = max(1, pageSize)
         let (start, overflow) = (max(1, page) - 1).multipliedReportingOverflow(by: size)
-        self.init(
-            items: overflow ? [] : Array(filtered.dropFirst(start).prefix(size)), page: max(1, page), pageSize: size,
-            filteredCount: filtered.count, totalCount: totalCount)
+        guard !overflow, start < count else { return count..<count }
+        return start..<start + min(size, count - start)
+    }
+
+    /// This page with other items in place of its own. If they are fewer, the missing ones no longer count.
+    public func replacingItems<Other>(by others: [Other]) -> Page<Other> {
+        let gone = items.count - others.count
+        return Page<Other>(
+            items: others, page: page, pageSize: pageSize, filteredCount: filteredCount - gone,
+            totalCount: totalCount - gone)
     }
 
     /// A page that is the whole list.

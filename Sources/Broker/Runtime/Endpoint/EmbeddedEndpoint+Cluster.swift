@@ -53,35 +53,6 @@ extension EmbeddedEndpoint {
 
     // MARK: Lists
 
-    /// Every queue once, in the order of declaration. The home node or leader supplies the contents; while it is down,
-    /// only the metadata is shown.
-    func queues(of cluster: any ClusterAccess) async throws(EndpointError) -> [QueueInfo] {
-        let own = address
-        let lists: [(name: String, rows: [QueueRow])] = try await askAll { node, reply in
-            var rows: [QueueRow] = []
-            rows.reserveCapacity(node.queueList.count)
-            node.visitQueues(
-                { rows.append(QueueRow(number: $0.id, knowledge: node.knowledge(of: $0), info: node.summary(of: $0))) },
-                finished: { reply((node.configuration.name, rows)) })
-        }
-        var measured: [UInt64: QueueInfo] = [:]
-        var best: [UInt64: QueueKnowledge] = [:]
-        for list in lists {
-            for row in list.rows where (best[row.number] ?? .nothing) < row.knowledge {
-                best[row.number] = row.knowledge
-                measured[row.number] = row.info
-            }
-        }
-        // The list of queues comes from the endpoint's own node, else from the node with the newest declaration.
-        let known =
-            lists.first { $0.name == own } ?? lists.max { ($0.rows.last?.number ?? 0) < ($1.rows.last?.number ?? 0) }
-        let up = Set(cluster.members.filter(\.isReachable).map(\.name))
-        return (known?.rows ?? []).map { row in
-            if let info = measured[row.number] { return info }
-            return Self.placeholder(row.info, isUp: row.info.node.map(up.contains) ?? false)
-        }
-    }
-
     /// A queue whose contents no reachable node knows.
     static func placeholder(_ info: QueueInfo, isUp: Bool) -> QueueInfo {
         var info = info
@@ -91,9 +62,9 @@ extension EmbeddedEndpoint {
 
     /// A quorum queue as its leader describes it, or a follower if there is no leader; nil if no member runs.
     func quorumQueue(_ id: QueueID) async throws(EndpointError) -> QueueInfo? {
-        let views: [QueueRow?] = try await askAll { node, reply in
+        let views: [(knowledge: QueueKnowledge, info: QueueInfo)?] = try await askAll { node, reply in
             guard let queue = node.virtualHosts[id.vhost]?.queues[id.name] else { return reply(.some(nil)) }
-            reply(QueueRow(number: queue.id, knowledge: node.knowledge(of: queue), info: node.detail(of: queue)))
+            reply((node.knowledge(of: queue), node.info(of: queue)))
         }
         return views.compactMap { $0 }.filter { $0.knowledge > .nothing }.max { $0.knowledge < $1.knowledge }?.info
     }
@@ -183,13 +154,6 @@ extension EmbeddedEndpoint {
             return vhost
         }
     }
-}
-
-/// A queue in a node's list.
-private struct QueueRow: Sendable {
-    let number: UInt64
-    let knowledge: QueueKnowledge
-    let info: QueueInfo
 }
 
 /// How much a node knows about a queue's contents.

@@ -84,6 +84,7 @@ extension EmbeddedEndpoint {
         let lists: [[ConsumerInfo]] = try await askAll { node, reply in
             var infos: [ConsumerInfo] = []
             node.visitQueues(
+                perSlice: Limits.listedPerSlice,
                 { queue in
                     // A classic queue's home knows all its consumers. Of a quorum queue each node knows only its own
                     // clients'.

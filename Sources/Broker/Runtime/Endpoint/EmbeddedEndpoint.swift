@@ -53,17 +53,6 @@ public struct EmbeddedEndpoint: Inspecting, Administering {
         return try await nodes(of: cluster)
     }
 
-    /// One page of the queues, sorted and filtered here.
-    public func queues(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
-        if let cluster { return try request.page(of: try await queues(of: cluster)) }
-        let all: [QueueInfo] = try await ask { node, reply in
-            var infos: [QueueInfo] = []
-            infos.reserveCapacity(node.queueList.count)
-            node.visitQueues({ infos.append(node.summary(of: $0)) }, finished: { reply(infos) })
-        }
-        return try request.page(of: all)
-    }
-
     /// One queue with its consumers.
     public func queue(vhost: String, name: String) async throws(EndpointError) -> QueueInfo {
         let known = try await queue(vhost: vhost, name: name, on: loop)
@@ -82,7 +71,7 @@ public struct EmbeddedEndpoint: Inspecting, Administering {
     ) async throws(EndpointError) -> QueueInfo {
         let found: QueueInfo?? = try await ask(loop) { node, reply in
             guard let queue = node.virtualHosts[vhost]?.queues[name] else { return reply(.some(nil)) }
-            reply(.some(node.detail(of: queue)))
+            reply(.some(node.info(of: queue)))
         }
         guard case .some(.some(let info)) = found else {
             throw .notFound(Self.title(queue: name, vhost))

@@ -62,15 +62,14 @@ extension Node {
         return info
     }
 
-    func info(of queue: ClassicQueue) -> QueueInfo {
+    /// The part of a queue's description that lists are sorted by; it is quick to make. Contents on another node are
+    /// unknown here, and left out.
+    func figures(of queue: ClassicQueue) -> QueueInfo {
+        if queue.settings.isQuorum { return quorumFigures(of: queue) }
         var info = QueueInfo(vhost: queue.virtualHost.name, name: queue.name)
         info.type = "classic"
-        info.durable = queue.settings.isDurable
-        info.autoDelete = queue.settings.isAutoDelete
-        info.exclusive = queue.settings.exclusiveOwner != nil
-        info.arguments = queue.settings.arguments.json
-        describePolicy(of: queue, in: &info)
         info.node = homeName(of: queue)
+        guard !queue.isRemote else { return info }
         info.state = "running"
         info.messagesReady = queue.readyCount
         info.messagesUnacknowledged = queue.unackedCount
@@ -79,7 +78,25 @@ extension Node {
         info.consumers = queue.consumers.count
         info.memory = queue.residentBytes
         info.messageStats = queue.readings.stats(queue.counters, withPublisher: false)
+        return info
+    }
+
+    /// A queue's whole description. A classic queue's consumers are left out if they are more than `consumersMax`.
+    func info(of queue: ClassicQueue, consumersMax: Int = .max) -> QueueInfo {
+        var info = figures(of: queue)
+        info.durable = queue.settings.isDurable
+        info.autoDelete = queue.settings.isAutoDelete
+        info.exclusive = queue.settings.exclusiveOwner != nil
+        info.arguments = queue.settings.arguments.json
+        let policy = effectivePolicy(of: queue)
+        info.policy = policy?.name
+        info.effectivePolicyDefinition = policy?.definition.json ?? [:]
         describeMirrors(of: queue, in: &info)
+        if queue.settings.isQuorum {
+            describeMembersAndConsumers(of: queue, in: &info)
+        } else if !queue.isRemote, queue.consumers.count <= consumersMax {
+            info.consumerDetails = queue.activeConsumers.map(self.info(of:))
+        }
         return info
     }
 
@@ -88,27 +105,6 @@ extension Node {
         guard let mirroring = queue.mirroring, mirroring.isMirrored || queue.mirrorPolicy != nil else { return }
         info.mirrors = mirroring.mirrors.map { nodeName($0.node) }
         info.synchronisedMirrors = mirroring.inSync.map { nodeName($0.node) }
-    }
-
-    /// Adds the queue's effective policy and its definition.
-    func describePolicy(of queue: ClassicQueue, in info: inout QueueInfo) {
-        let policy = effectivePolicy(of: queue)
-        info.policy = policy?.name
-        info.effectivePolicyDefinition = policy?.definition.json ?? [:]
-    }
-
-    /// A queue that lives on another node: without its contents, which this node does not know.
-    func placeholder(of queue: ClassicQueue) -> QueueInfo {
-        var info = QueueInfo(vhost: queue.virtualHost.name, name: queue.name)
-        info.type = queue.settings.isQuorum ? QuorumSettings.type : "classic"
-        info.durable = queue.settings.isDurable
-        info.autoDelete = queue.settings.isAutoDelete
-        info.exclusive = queue.settings.exclusiveOwner != nil
-        info.arguments = queue.settings.arguments.json
-        describePolicy(of: queue, in: &info)
-        info.node = homeName(of: queue)
-        describeMirrors(of: queue, in: &info)
-        return info
     }
 
     /// The name of a queue's home or leader; this node's if none is known.
@@ -123,22 +119,6 @@ extension Node {
             return configuration.name
         }
         return names[Int(number) - 1]
-    }
-
-    /// A queue in a list, with its consumers and their prefetches unless there are very many.
-    func summary(of queue: ClassicQueue) -> QueueInfo {
-        if queue.settings.isQuorum { return quorumInfo(of: queue) }
-        if queue.isRemote { return placeholder(of: queue) }
-        return queue.consumers.count <= Limits.consumersListed ? detail(of: queue) : info(of: queue)
-    }
-
-    /// A queue with its consumers.
-    func detail(of queue: ClassicQueue) -> QueueInfo {
-        if queue.settings.isQuorum { return quorumInfo(of: queue) }
-        if queue.isRemote { return placeholder(of: queue) }
-        var info = info(of: queue)
-        info.consumerDetails = queue.activeConsumers.map(info(of:))
-        return info
     }
 
     func info(of consumer: Consumer) -> ConsumerInfo {

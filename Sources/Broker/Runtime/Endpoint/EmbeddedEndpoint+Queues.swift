@@ -1,0 +1,72 @@
+public import Management
+
+/// Lists queues.
+extension EmbeddedEndpoint {
+    /// One page of the queues. The nodes are asked twice: for the sort keys of all queues, then for the descriptions of
+    /// those on the page.
+    public func queues(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
+        let keys = try await rows(perSlice: Limits.countedPerSlice, of: { $0.queueList.slots }) { node, queue, up in
+            QueueSortKey(node.listed(node.figures(of: queue), queue, up), by: request.sort)
+        }
+        let page = try request.positions(among: keys.map(\.value))
+        let ids = page.items.map { keys[$0].id }
+        let infos = try await rows(perSlice: Limits.listedPerSlice, of: { ids.lazy.map($0.queue(id:)) }) {
+            node, queue, up in
+            node.listed(node.info(of: queue, consumersMax: Limits.consumersListed), queue, up)
+        }.map(\.value)
+        // The figures may have changed since the first question.
+        return page.replacingItems(
+            by: request.sort.map { infos.sorted(by: $0, descending: request.descending) } ?? infos)
+    }
+
+    /// Describes some queues, each once and by the node that knows most about it. `describe` gets the names of the nodes
+    /// that are up.
+    private func rows<Value: Sendable, Queues: Collection<ClassicQueue?> & SendableMetatype>(
+        perSlice: Int, up: [String]? = nil, of queues: @escaping @Sendable (Node) -> Queues,
+        _ describe: @escaping @Sendable (Node, ClassicQueue, _ up: [String]) -> Value
+    ) async throws(EndpointError) -> [QueueRow<Value>] {
+        let up = up ?? cluster?.members.filter(\.isReachable).map(\.name) ?? []
+        let lists: [(name: String, newest: UInt64, rows: [QueueRow<Value>])] = try await askAll { node, reply in
+            let (queues, newest) = (queues(node), node.topologyIndex)
+            var rows: [QueueRow<Value>] = []
+            rows.reserveCapacity(queues.count)
+            node.visit(
+                queues, perSlice: perSlice,
+                { rows.append(QueueRow(id: $0.id, knowledge: node.knowledge(of: $0), value: describe(node, $0, up))) },
+                finished: { reply((node.configuration.name, newest, rows)) })
+        }
+        guard lists.count >= up.count else {
+            // A node has stopped meanwhile: its queues must be described as down.
+            return try await rows(perSlice: perSlice, up: lists.map(\.name), of: queues, describe)
+        }
+        // Which queues exist is said by the endpoint's own node, or else by the node with the newest metadata.
+        guard let known = lists.first(where: { $0.name == address }) ?? lists.max(by: { $0.newest < $1.newest }) else {
+            return []
+        }
+        guard lists.count > 1 else { return known.rows }
+        var best = known.rows
+        let positions = Dictionary(zip(best.lazy.map(\.id), best.indices)) { first, _ in first }
+        // Of nodes that know equally much the first counts, as in `quorumQueue`.
+        for list in lists.reversed() {
+            for row in list.rows where row.knowledge > .nothing {
+                if let position = positions[row.id], best[position].knowledge <= row.knowledge { best[position] = row }
+            }
+        }
+        return best
+    }
+}
+
+/// What one node says about one queue.
+private struct QueueRow<Value: Sendable>: Sendable {
+    let id: UInt64
+    let knowledge: QueueKnowledge
+    let value: Value
+}
+
+extension Node {
+    /// A queue's description for a list: if this node does not know the contents, it says whether their node is down.
+    fileprivate func listed(_ info: QueueInfo, _ queue: ClassicQueue, _ up: [String]) -> QueueInfo {
+        guard knowledge(of: queue) == .nothing else { return info }
+        return EmbeddedEndpoint.placeholder(info, isUp: info.node.map(up.contains) ?? false)
+    }
+}
