@@ -20,14 +20,17 @@ extension Node {
             memoryWindow += 1
             checkDisk()
             if quietMemoryChecks < 2 || isShort || !readingPaused.isEmpty || publishAllowance != .max {
-                measureMemory()
-                endGreediest()
-                serveRelays()
-                packMessages()
-                beginMemoryWindow()
-                if memoryWindow % Limits.coolingWindows == 0 { coolUnacked() }
-                quietMemoryChecks += 1
+                queueCensus.begin(queueList)
             }
+        }
+        if queueCensus.isRunning, queueCensus.proceed(queueList) {
+            measureMemory()
+            endGreediest()
+            serveRelays()
+            packMessages()
+            beginMemoryWindow()
+            if queueCensus.count % Limits.coolingWindows == 0 { coolUnacked() }
+            quietMemoryChecks += 1
         }
         if !isMemoryShort {
             isMemoryShort = memoryInUse > configuration.memoryLimit
@@ -46,7 +49,7 @@ extension Node {
 
     private func measureMemory() {
         otherMemory =
-            queueList.slots.reduce(0) { $0 + ($1?.residentBytes ?? 0) }
+            queueCensus.sums.residentBytes
             + connections.values.reduce(0) { $0 + $1.residentBytes }  // order-free: a sum
             + quorum.residentBytes + configuration.memoryElsewhere()
     }
@@ -137,7 +140,7 @@ extension Node {
     private func beginMemoryWindow() {
         // A message takes more memory when a client holds it unacknowledged: expect that of all ready messages.
         let growth = MemoryLayout<UnackedDelivery>.stride - MemoryLayout<QueueEntry>.stride
-        let expected = memoryInUse + growth * queueList.slots.reduce(0) { $0 + ($1?.readyCount ?? 0) }
+        let expected = memoryInUse + growth * queueCensus.sums.readyMessages
         let room = configuration.memoryLimit - expected
         let isTight = expected > configuration.memoryLimit / 100 * Limits.memoryTightPercent
         publishAllowance = isTight ? max(room / Limits.memoryShares, Limits.publishedBytesMin) : .max

@@ -150,6 +150,7 @@ public final class Node {
     @exclusivity(unchecked) var publishAllowance = Int.max
     var isWatchingMemory = false
     var otherMemory = 0
+    @exclusivity(unchecked) var queueCensus = QueueCensus()
     /// Memory checks since the last event: a check sees the effect of the ticks before it.
     @exclusivity(unchecked) var quietMemoryChecks = 0
 
@@ -343,7 +344,7 @@ public final class Node {
         return TickOutcome(
             hasMore: (!requests.isEmpty && isServing) || !tasks.isEmpty || !scheduled.isEmpty || !dirty.isEmpty
                 || !overLength.isEmpty || hasMoreToCool || quorum.isBusy || rollForward.isDue
-                || cluster?.mirrors.isBusy == true,
+                || cluster?.mirrors.isBusy == true || queueCensus.isRunning,
             nextDeadline: earliestDeadline)
     }
 

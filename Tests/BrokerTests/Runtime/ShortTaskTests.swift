@@ -22,6 +22,43 @@ struct ShortTaskTests {
         #expect(isListed)
     }
 
+    @Test("the memory of very many queues is counted over several ticks, to the last queue")
+    func census() throws {
+        let node = Node(NodeConfiguration(seed: 1), now: Instant(nanoseconds: 0))
+        let client = try WireClient(node, opening: [1])
+        let count = 2 * Limits.sliceEntries + 1
+        for number in 1...count {
+            client.send(QueueDeclare(queue: "q\(number)"), 1)
+            client.tick()
+        }
+        for name in ["q1", "q\(count)"] { client.publish([1], to: name, 1) }
+        client.tick()
+        let before = node.memoryInUse
+        let later = node.now.advanced(milliseconds: Limits.memoryCheckMilliseconds)
+        #expect(node.tick(now: later).hasMore && node.memoryInUse == before)
+        while node.tick(now: later).hasMore {}
+        #expect(node.queueCensus.sums.readyMessages == 2)
+        #expect(node.memoryInUse >= before + node.queueList.all.reduce(0) { $0 + $1.residentBytes })
+    }
+
+    @Test("no queue is missed if most of the others are deleted while their memory is counted")
+    func censusOfFewer() throws {
+        let node = Node(NodeConfiguration(seed: 1), now: Instant(nanoseconds: 0))
+        let client = try WireClient(node, opening: [1])
+        for number in 0...Limits.sliceEntries {
+            client.send(QueueDeclare(queue: "q\(number)"), 1)
+            client.tick()
+        }
+        client.publish([1], to: "q\(Limits.sliceEntries)", 1)
+        client.tick()
+        var (queues, census) = (node.queueList, QueueCensus())
+        census.begin(queues)
+        #expect(census.proceed(queues) == false)
+        for queue in queues.all.dropLast() { queues.remove(queue) }
+        #expect(census.proceed(queues) == true)
+        #expect(census.sums.readyMessages == 1)
+    }
+
     @Test("however many listings wait, a tick does only a few of them")
     func manyListings() throws {
         let node = Node(NodeConfiguration(seed: 1), now: Instant(nanoseconds: 0))

@@ -1,0 +1,37 @@
+/// Sums over all queues for the memory check, made in slices: reading 50,000 queues at once takes milliseconds.
+struct QueueCensus {
+    struct Sums {
+        /// Memory of the queues' entries.
+        var residentBytes = 0
+        var readyMessages = 0
+    }
+
+    /// The result of the last whole census.
+    private(set) var sums = Sums()
+    /// How many censuses have ended.
+    private(set) var count: UInt64 = 0
+    /// The census under way: the queues that it has not read yet, and the sums of the others.
+    private var running: (rest: Range<Int>, sums: Sums)?
+
+    var isRunning: Bool { running != nil }
+
+    /// Begins a census, unless one is under way.
+    mutating func begin(_ queues: borrowing SlotList<ClassicQueue>) {
+        if running == nil { running = (queues.slots.indices, Sums()) }
+    }
+
+    /// Reads the next slice; returns whether a census has ended with it.
+    mutating func proceed(_ queues: borrowing SlotList<ClassicQueue>) -> Bool {
+        guard var (rest, found) = running else { return false }
+        // The list has closed its gaps, so unread queues have moved to the front: begin again.
+        if rest.upperBound > queues.slots.count { (rest, found) = (queues.slots.indices, Sums()) }
+        for case let queue? in queues.slots[rest.prefix(Limits.sliceEntries)] {
+            found.residentBytes += queue.residentBytes
+            found.readyMessages += queue.readyCount
+        }
+        rest = rest.dropFirst(Limits.sliceEntries)
+        running = rest.isEmpty ? nil : (rest, found)
+        if rest.isEmpty { (sums, count) = (found, count + 1) }
+        return rest.isEmpty
+    }
+}
