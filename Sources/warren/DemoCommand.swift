@@ -23,7 +23,6 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         var broker = broker
         broker.nodes = broker.nodes ?? 3
         broker.faults = broker.nodeCount > 1
-        // The console uses the screen, so the log goes to a file.
         let log = try EventLog.ofConsole()
         defer { log.finish() }
         let running = try await ConsoleSession.beforeScreen(isEphemeral: broker.data == nil) { [broker] in

@@ -1,0 +1,47 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// The built program as scripts use it.
+@Suite("the command line")
+struct CommandLineTests {
+    @Test("a snapshot prints what its panel names, and fails where the broker does not give that")
+    func snapshot() async throws {
+        let broker = try await TestBroker.warren()
+        try Clients.declare("orders", at: broker.uri)
+        func snapshot(_ panel: String, password: String = "guest") throws -> Command {
+            let url = try #require(broker.managementURL)
+            return try Command.run(
+                [Repository.warren, "snapshot", "--connect", url, "--format", "json", "--panel", panel],
+                environment: ["WARREN_USER": "guest", "WARREN_PASSWORD": password])
+        }
+        let (queues, exchanges) = (try snapshot("queues"), try snapshot("exchanges"))
+        #expect(queues.status == 0 && queues.output.contains("orders") && !queues.output.contains("amq.topic"))
+        #expect(exchanges.status == 0 && exchanges.output.contains("amq.topic") && !exchanges.output.contains("orders"))
+        let refused = try snapshot("queues", password: "wrong")
+        #expect(refused.status == 77 && refused.output.isEmpty, "\(refused.errors)")
+        broker.kill()
+        let unreachable = try snapshot("queues")
+        #expect(unreachable.status == 69 && unreachable.output.isEmpty, "\(unreachable.errors)")
+    }
+
+    @Test("perf loads no broker that was not named")
+    func perf() throws {
+        let outcome = try Command.run([Repository.warren, "perf"])
+        #expect(outcome.status == 2 && outcome.errors.contains("--uri"))
+    }
+
+    @Test("the broker inside the console writes its log to a file")
+    func log() async throws {
+        let (port, state) = (try FreePort.next(), try TemporaryFolder())
+        let terminal = try await TmuxSession(
+            [Repository.warren, "--amqp-port", "\(port)"], environment: ["XDG_STATE_HOME": state.path])
+        try await terminal.wait(forText: "LIVE")
+        #expect(throws: CommandFailed.self) { try Clients.declare("q", at: "amqp://mallory:guess@127.0.0.1:\(port)") }
+        try await eventually("the refused login in the log") {
+            let log = try String(contentsOfFile: state.path + "/warren/console.log", encoding: .utf8)
+            return log.contains("refused to log in 'mallory'") ? true : nil
+        }
+        try await terminal.wait(forText: "LIVE")
+    }
+}
