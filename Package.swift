@@ -152,7 +152,8 @@ let package = Package(
             name: "BrokerTests", dependencies: ["Broker", "Raft", "AMQP", "Journal", "Management"],
             swiftSettings: settings),
         .testTarget(
-            name: "SimulationTests", dependencies: ["Broker", "Raft", "AMQP", "Journal"], swiftSettings: settings),
+            name: "SimulationTests", dependencies: ["Broker", "Raft", "AMQP", "Journal", "Management"],
+            swiftSettings: settings),
         .testTarget(
             name: "AMQPServerTests",
             dependencies: ["AMQPServer", "AMQPClient", "Broker", "AMQP", "Journal", "Management", "TestSupport"],
@@ -170,7 +171,7 @@ let package = Package(
         .testTarget(
             name: "MovingTests",
             dependencies: [
-                "Moving", "AMQPClient", "AMQPServer", "AMQP", "Broker", "Management",
+                "Moving", "AMQPClient", "AMQPServer", "AMQP", "Access", "Broker", "Management",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ],

@@ -19,6 +19,8 @@ import Testing
 struct SimulationTests {
     private static let firstSeed: UInt64 = 1
     private static let ordinaryCount: UInt64 = 44
+    /// How many seeds may pass before a planted fault is noticed.
+    private static let faultSeeds: UInt64 = 200
 
     private static func number(_ name: String) -> UInt64? {
         ProcessInfo.processInfo.environment[name].flatMap { UInt64($0) }
@@ -88,10 +90,11 @@ struct SimulationTests {
         arguments: [
             (WorldFault.losesSyncedBatch, ["lost", "skipped", "comes back", "was returned", "no queue 'stable"]),
             (WorldFault.wideTopicBinding, ["from stable-durable, where it cannot have gone"]),
+            (WorldFault.uncheckedArguments, ["does not start after its crash"]),
             (WorldFault.forgottenLimit, ["in stable-dropping, which keeps \(Topology.lengthMax)"]),
             (
                 WorldFault.shortLifetime,
-                ["before it was flushed", "in stable-fleeting is skipped", "in other:stable-fleeting is skipped"]
+                ["stable-fleeting is skipped", "stable-fleeting (confirmed) is lost"]
             ),
         ])
     func worldFault(_ fault: WorldFault, reasons: [String]) throws {
@@ -99,23 +102,27 @@ struct SimulationTests {
         let caught = (Self.firstSeed...last).lazy.map { run($0, worldFault: fault) }.first { $0.failure != nil }
         let failure = try #require(caught?.failure, "no seed notices it")
         #expect(reasons.contains(where: failure.reason.contains), "\(failure.reason)")
+        print("\(fault) is noticed by seed \(failure.seed): \(failure.reason)")
     }
 
-    @Test("a confirm before the message is in its queue is noticed, and its seed shows it again")
-    func plantedFault() throws {
-        let last = Self.firstSeed + Self.ordinaryCount - 1
-        let caught = (Self.firstSeed...last).lazy.map { run($0, fault: .confirmBeforeEnqueue) }
-            .first { $0.failure != nil }
+    @Test(
+        "mistakes that are made on purpose are noticed, and their seeds show them again",
+        arguments: [
+            // Two rules can notice this one: the confirm comes before the whole publish has arrived, or before the flush.
+            (PlantedFault.confirmBeforeEnqueue, "a confirm of publish"),
+            (.confirmInCommit, "before it was flushed"),
+            (.unreadableFirstIndex, "does not start after its crash"),
+        ])
+    func plantedFault(_ fault: PlantedFault, reason: String) throws {
+        let caught = (1...Self.faultSeeds).lazy.map { run($0, fault: fault) }.first { $0.failure != nil }
         let failure = try #require(caught?.failure, "no seed notices it")
-        // Two rules can notice it: the confirm comes before all bytes of the publish have arrived, or before the flush.
-        #expect(failure.reason.contains("a confirm of publish"))
+        #expect(failure.reason.contains(reason))
 
-        let again = try #require(run(failure.seed, fault: .confirmBeforeEnqueue, isReadable: true).failure)
-        #expect(again.step == failure.step)
-        #expect(again.hash == failure.hash)
-        #expect(again.reason == failure.reason)
+        let again = try #require(run(failure.seed, fault: fault, isReadable: true).failure)
+        #expect((again.step, again.hash, again.reason) == (failure.step, failure.hash, failure.reason))
         #expect(again.description.contains("WARREN_SIMULATION_SEED=\(failure.seed)"))
         #expect(run(failure.seed).failure == nil, "the seed fails without the fault")
+        print("\(fault) is noticed by seed \(failure.seed): \(failure.reason)")
     }
 }
 
@@ -137,6 +144,9 @@ extension Simulation.Statistics {
         crashes += other.crashes
         powerLosses += other.powerLosses
         tornBatches += other.tornBatches
+        firstStartCrashes += other.firstStartCrashes
+        nestedRefusals += other.nestedRefusals
+        nestedRecoveries += other.nestedRecoveries
         expired += other.expired
         dropped += other.dropped
     }
@@ -145,7 +155,7 @@ extension Simulation.Statistics {
         [
             messages, confirms, deliveries, redeliveries, returns, cuts, heartbeatTimeouts, channelErrors,
             fullTransports, refusals, commits, largeCommits, rollbacks, crashes, powerLosses, tornBatches, expired,
-            dropped,
+            dropped, firstStartCrashes, nestedRefusals, nestedRecoveries,
         ].min() ?? 0
     }
 }

@@ -301,7 +301,9 @@ extension Node {
     }
 
     private func takeTopology(_ payload: UnsafeRawBufferPointer, _ reading: inout Reading) -> Bool {
-        guard let (index, change) = try? TopologyRecord.decode(payload), index >> 62 == 0 else {
+        guard let (index, change) = try? TopologyRecord.decode(payload), index >> 62 == 0,
+            index > 0 || plantedFault != .unreadableFirstIndex
+        else {
             reading.unreadableChanges += 1
             return false
         }

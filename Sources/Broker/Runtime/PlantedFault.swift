@@ -3,6 +3,10 @@ package enum PlantedFault: Sendable {
     /// A publish whose content comes in a later read is confirmed as soon as its method is there, before any queue
     /// has the message.
     case confirmBeforeEnqueue
+    /// An acknowledgement in a commit confirms the message's publish before the disk has the message or the commit.
+    case confirmInCommit
+    /// The topology is written again even before its first change, with index 0, and no start can read that index.
+    case unreadableFirstIndex
     /// The leader of a quorum queue confirms commands that are only in its own log, before they are committed.
     case answerFromLog
     /// A quorum queue treats a publish that is sent again as a new one.

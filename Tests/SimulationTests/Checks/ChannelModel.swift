@@ -124,7 +124,7 @@ final class ChannelModel {
                 return "a confirm of publish \(index + 1), message \(message.id), which has not come in completely"
             }
             if message.mustBeDurable, storage.durableRequest < arrival {
-                // A message that has left every queue need not reach the disk: checked at the end of the tick.
+                // An acknowledged message need not reach the disk: checked at the end of the tick.
                 connection.simulation.ledger.confirmedEarly(message)
             }
             if message.mustBeReturned, !message.isReturned {

@@ -122,7 +122,7 @@ final class Ledger {
             touchedFirst.removeAll(keepingCapacity: true)
         }
         defer { early.removeAll(keepingCapacity: true) }
-        for message in early where !mayHaveLeft(message, time) {
+        for message in early where !isAcknowledged(message) {
             return "a confirm of persistent message \(message.id) before it was flushed"
         }
         for placement in touched {
@@ -183,15 +183,10 @@ final class Ledger {
     /// A message was confirmed before the disk had it.
     func confirmedEarly(_ message: MessageModel) { early.append(message) }
 
-    /// Whether a message may have left every durable queue that it was routed to.
-    func mayHaveLeft(_ message: MessageModel, _ time: UInt64) -> Bool {
-        message.certainQueues.filter(Topology.isDurable).allSatisfy { place in
-            let placement = message.placement(in: place)
-            return placement.goneAt != nil || placement.isPerhapsGone || placement.mayHaveExpired(at: time)
-                || placement.holders.contains { $0.decision == .final }
-                || mayHaveGoneWithAll(placement)
-                || (place.name == Topology.dropping && mayBeDropped(placement))
-        }
+    /// Whether clients have acknowledged a message in every durable queue. Only then may its confirm come before the disk
+    /// has it: a crash may undo a commit, a purge or an expiry, and the message would be needed again.
+    private func isAcknowledged(_ message: MessageModel) -> Bool {
+        message.certainQueues.filter(Topology.isDurable).allSatisfy { message.placement(in: $0).isAcknowledged }
     }
 
     /// Whether a purge or a deletion may have removed the message.

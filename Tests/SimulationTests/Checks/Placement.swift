@@ -10,6 +10,8 @@ final class Placement {
     private var wasDelivered = false
     /// The step in which the message left the queue for good.
     private(set) var goneAt: Int?
+    /// A client has acknowledged the message outside a transaction, or got it with automatic acknowledgement.
+    var isAcknowledged = false
     /// The removal is known to be on the disk.
     private var isGoneDurably = false
     /// The removal was in transit when the channel ended, or not on the disk when the node crashed.
@@ -45,6 +47,8 @@ final class Placement {
         if isPerhapsLost { isKnownDurable = true }
         (isPerhapsGone, isPerhapsLost) = (false, false)
         if redelivered { again += 1 } else { first += 1 }
+        // An earlier acknowledgement was lost on its way.
+        isAcknowledged = noAck
         if noAck { goneAt = step } else { holders.append(delivery) }
         return nil
     }

@@ -40,7 +40,7 @@ extension SimulatedClient {
         return consumer
     }
 
-    private func settle(on channel: ChannelModel) {
+    func settle(on channel: ChannelModel) {
         let position = simulation.random.chance(60) ? 0 : simulation.random.below(channel.inHand.count)
         let chosen = channel.inHand[position]
         let multiple = simulation.random.chance(30)
@@ -50,6 +50,7 @@ extension SimulatedClient {
         case 0..<70:
             decision = .final
             send(BasicAck(deliveryTag: chosen.tag, multiple: multiple), on: channel, expecting: nil)
+            if channel.transaction == nil { for delivery in settled { delivery.placement.isAcknowledged = true } }
         case 70..<90:
             decision = simulation.random.chance(70) ? .requeue : .final
             send(

@@ -7,6 +7,13 @@ extension SimulatedClient {
         channel.transaction = TransactionModel(id: simulation.nextNumber())
     }
 
+    /// Settles a delivery and ends the transaction at once. The disk may not have the delivered message yet.
+    func settleAtOnce(on channel: ChannelModel) {
+        guard channel.transaction != nil, channel.isUsable, channel.unsent.isEmpty, !simulation.isEnding else { return }
+        settle(on: channel)
+        endTransaction(on: channel)
+    }
+
     /// Commits or rolls back the open transaction.
     func endTransaction(on channel: ChannelModel) {
         guard let ending = channel.transaction, channel.isUsable, channel.unsent.isEmpty else { return }

@@ -27,6 +27,8 @@ final class SimulatedClient {
     let administering: Int
     /// Chance of a body over 256 KiB, in tenths of a percent.
     let largeBodies: Int
+    /// Chance that the client calls `settleAtOnce` when a delivery arrives, in percent.
+    private let hastiness: Int
 
     init(simulation: Simulation, number: Int, host: String, isScripted: Bool) {
         self.simulation = simulation
@@ -37,6 +39,7 @@ final class SimulatedClient {
         consuming = simulation.random.between(10, 80)
         administering = simulation.random.between(1, 15)
         largeBodies = simulation.random.pick([0, 2, 20])
+        hastiness = simulation.random.pick([0, 0, 60])
         owesLargeTransaction = !isScripted && simulation.random.chance(4)
     }
 
@@ -155,7 +158,9 @@ final class SimulatedClient {
             default: break
             }
         case .content(let channel, let content):
-            if let delivery = content.delivery, channel.phase != .ended { channel.inHand.append(delivery) }
+            guard let delivery = content.delivery, channel.phase != .ended else { return }
+            channel.inHand.append(delivery)
+            if simulation.random.chance(hastiness) { settleAtOnce(on: channel) }
         }
     }
 

@@ -114,6 +114,6 @@ struct ClusterSimulationTests {
         #expect((again.step, again.hash, again.reason) == (failure.step, failure.hash, failure.reason))
         #expect(again.description.contains("WARREN_CLUSTER_FAULT=\(fault) Tests/simulate --replay \(failure.seed)"))
         #expect(run(failure.seed, madeFor: fault).failure == nil, "the seed fails without the mistake")
-        if Self.number("WARREN_CLUSTER_TRACE") != nil { print("\(fault): \(failure.reason), seed \(failure.seed)") }
+        print("\(fault) is noticed by seed \(failure.seed): \(failure.reason)")
     }
 }

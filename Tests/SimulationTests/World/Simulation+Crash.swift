@@ -26,6 +26,20 @@ extension Simulation {
         recover()
     }
 
+    /// In some worlds, crashes the first starts: before, during or right after their first write.
+    func crashFirstStarts() throws(SimulationFailure) {
+        while crashes > 0, random.chance(60) {
+            if random.chance(80) { node.change(.declareVirtualHost(name: random.pick(Topology.hosts))) { _ in } }
+            planTick()
+            let last = step + random.between(0, 3)
+            try runUntil { step >= last }
+            crash()
+        }
+        // Counted apart: they must not stand in for crashes under load.
+        statistics = Statistics(firstStartCrashes: statistics.crashes)
+        wentUp()
+    }
+
     /// Often crashes the node after a large commit: otherwise a crash between the slices of a commit would be rare.
     func largeCommitArrived() {
         statistics.largeCommits += 1
@@ -46,6 +60,7 @@ extension Simulation {
             trace.say { "-- started: \(found.messages) messages in \(found.queues) queues" }
             trace.add(UInt64(found.messages))
             if found.unreadable > 0 { fail("\(found.unreadable) records that make no sense") }
+            checkNestedArguments()
         } catch {
             fail("the node does not start after its crash: \(error)")
         }

@@ -1,3 +1,4 @@
+import AMQP
 import Journal
 
 @testable import Broker
@@ -16,6 +17,8 @@ final class Simulation {
     private var events = EventQueue<WorldEvent>()
     var trace: Trace
     let ledger = Ledger()
+    /// The arguments of the queue of `declareNestedArguments`, once its declaration has been answered.
+    var nestedArguments: FieldTable?
     var statistics = Statistics()
     private(set) var failure: SimulationFailure?
 
@@ -97,6 +100,11 @@ final class Simulation {
         var powerLosses = 0
         /// Crashes after which a part of the last batch was found.
         var tornBatches = 0
+        /// Crashes before the topology was declared.
+        var firstStartCrashes = 0
+        /// Declarations that were refused for their nested arguments, and those that were found again after a crash.
+        var nestedRefusals = 0
+        var nestedRecoveries = 0
         var expired = 0
         var dropped = 0
     }
@@ -105,7 +113,9 @@ final class Simulation {
 
     /// Runs the seed to its end. Throws what was wrong.
     func run() throws(SimulationFailure) {
+        try crashFirstStarts()
         try setUpTopology()
+        declareNestedArguments()
         actionsLeft = random.between(100, 600)
         for _ in 0..<random.between(2, 5) {
             let client = addClient(in: random.chance(70) ? "/" : random.pick(Topology.hosts), isScripted: false)

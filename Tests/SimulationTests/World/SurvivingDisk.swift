@@ -57,7 +57,11 @@ final class SurvivingDisk {
             guard new.count > old else { continue }
             let landed = Self.tear(Array(new[old...]), ending, &random)
             isTorn = !landed.isEmpty && landed.count < new.count - old
-            survived[segment] = new[..<old] + landed
+            if let file = Self.file(holding: new[..<old] + landed, &random) {
+                survived[segment] = file
+            } else {
+                storage.remove(segment: segment)
+            }
         }
         if ending == .power, random.chance(50) {
             // Removals reach the disk in their order.
@@ -70,6 +74,14 @@ final class SurvivingDisk {
             survived[last] = Array(bytes[..<Self.lastBatch(in: bytes)])
         }
         return isTorn
+    }
+
+    /// A segment's file after a crash during a write. The file may have been prepared, so that zeros follow the bytes.
+    /// It is made before its first write, so without any bytes it may be there or not (nil).
+    static func file(holding bytes: some Sequence<UInt8>, _ random: inout SplitMix64) -> [UInt8]? {
+        let bytes = Array(bytes)
+        if bytes.isEmpty, random.chance(30) { return nil }
+        return random.chance(50) ? bytes : bytes + repeatElement(0, count: 2 * sectorBytes)
     }
 
     /// The bytes of a pending batch that have reached the disk.
@@ -130,4 +142,6 @@ enum WorldFault {
     case forgottenLimit
     /// A queue keeps its messages for a shorter time than the checker expects.
     case shortLifetime
+    /// The management API takes arguments however deeply they are nested.
+    case uncheckedArguments
 }

@@ -96,7 +96,7 @@ final class ClusterDisk: Storage {
         if let (batch, _) = waiting {
             batch.seal()
             let landed = SurvivingDisk.tear(Array(batch.bytes), ending, &random)
-            if !landed.isEmpty { segments[batch.segment, default: []] += landed }
+            segments[batch.segment] = SurvivingDisk.file(holding: (segments[batch.segment] ?? []) + landed, &random)
         }
         waiting = nil
         if ending == .power, random.chance(50) {

@@ -10,6 +10,17 @@ extension ClusterWorld {
 
     // MARK: The beginning
 
+    /// In some worlds, crashes the whole program while its nodes make their first writes and elect their first leader.
+    func crashFirstStarts() throws(ClusterFailure) {
+        while weather.crashes > 0, random.chance(30) {
+            let last = step + random.below(150)
+            try runUntil { step >= last }
+            let ending: SurvivingDisk.Ending = random.chance(50) ? .power : .process
+            for node in nodes { node.crash(ending) }
+            for node in nodes { node.start() }
+        }
+    }
+
     /// Waits until every node serves, and declares the stable queues, each on its node.
     func setUp() throws(ClusterFailure) {
         guard try run(Self.recoveryMilliseconds, until: { nodes.allSatisfy(\.isServing) }) else {

@@ -60,6 +60,7 @@ final class ClusterWorld {
     /// Runs the seed to its end. Throws what was wrong.
     func run() throws(ClusterFailure) {
         for node in nodes { node.start() }
+        try crashFirstStarts()
         try setUp()
         isStormy = true
         actionsLeft = random.between(100, 400)
