@@ -1,6 +1,7 @@
 import AMQPClient
 import Foundation
 import Management
+import ManagementClient
 import Moving
 import TestSupport
 import Testing
@@ -75,7 +76,9 @@ struct MovingMessagesTests {
 
 @Suite("moving some of the messages of a RabbitMQ quorum queue")
 struct SelectedMoveTests {
-    @Test("those that have moved are gone from their queue", arguments: RabbitMQRelease.available(.v4_3))
+    @Test(
+        "those that have moved are gone from their queue, and the others have no failed delivery",
+        arguments: RabbitMQRelease.available(.v4_3))
     func moves(release: RabbitMQRelease) async throws {
         let broker = try await TestBroker.rabbitMQ(release)
         for queue in ["here", "there"] { try Clients.declareQuorum(queue, at: broker.uri) }
@@ -94,6 +97,16 @@ struct SelectedMoveTests {
             try Clients.look(at: "here", at: broker.uri).ready == 2_000 - wanted ? true : nil
         }
         #expect(try Clients.look(at: "there", at: broker.uri).ready == wanted)
+        // On 4.3 a reject would have counted as a failed delivery, of which 20 delete a message.
+        let url = try EndpointURL(try #require(broker.managementURL))
+        let endpoint = try RemoteEndpoint(url, credentials: Credentials(for: url, environment: [:]))
+        let stayed = try await endpoint.getMessages(vhost: "/", queue: "here", count: 1, mode: .requeue, truncate: nil)
+        await endpoint.shutdown()
+        guard case .object(let headers)? = stayed.first?.properties["headers"] else {
+            Issue.record("the message that stayed has no headers: \(stayed)")
+            return
+        }
+        #expect(headers["x-acquired-count"] == 1 && headers["x-delivery-count"] == nil, "\(headers)")
     }
 }
 
@@ -114,9 +127,9 @@ struct ShovelTests {
         #expect(found.missing == 0 && found.twice == 0 && found.changed == 0, "\(found.first ?? "")")
     }
 
-    @Test("without the plugin it is refused, with the reason")
-    func refused() async throws {
-        let broker = try await TestBroker.rabbitMQ()
+    @Test("without the plugin it is refused, with the reason", arguments: RabbitMQRelease.available(.v3_10, .v4_3))
+    func refused(release: RabbitMQRelease) async throws {
+        let broker = try await TestBroker.rabbitMQ(release)
         let values = MessageValues(uri: broker.uri, count: 10)
         try values.declare("here", type: "classic")
         try values.declare("there", type: "classic")

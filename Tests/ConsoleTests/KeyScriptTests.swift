@@ -70,6 +70,13 @@ func sorting() throws {
     #expect(state.dialog == nil)
 }
 
+@Test("a list that the broker has failed to sort says so")
+func unsorted() throws {
+    var monitor = Fixture.monitor()
+    monitor.queues.value?.isUnsorted = true
+    #expect(try Fixture.console(monitor: monitor).lines[3].contains("sorted here: the broker failed to"))
+}
+
 @Test("a filter previews what is loaded and asks the broker on Enter")
 func filtering() throws {
     var state = try Fixture.console()

@@ -70,6 +70,31 @@ import Testing
         }
     }
 
+    @Test(
+        "a web server that has no management API is called that",
+        arguments: [(404, "<html>"), (200, "<html>"), (200, #"{"status": "ok"}"#)])
+    func noManagement(status: Int, body: String) async throws {
+        try await withEndpoint({ _ in .json(body, status: status) }) { endpoint, server in
+            let error = await failure { () async throws(EndpointError) in try await endpoint.capabilities() }
+            #expect(error?.message.hasPrefix("\(server.url) has no management API (") == true)
+        }
+    }
+
+    @Test("a list that the broker fails to sort comes unsorted and says so, and the sort is not tried again at once")
+    func failedSort() async throws {
+        try await withEndpoint({ request in
+            guard request.line.contains("/api/queues") else { return .json(Self.rabbit) }
+            if request.line.contains("sort=") { return .json("", status: 500) }
+            return .json(#"{"items": [{"vhost": "/", "name": "orders"}], "page": 1}"#)
+        }) { endpoint, server in
+            for _ in 1...2 {
+                let page = try await endpoint.queues(QueuePageRequest(sort: .messages))
+                #expect(page.isUnsorted && page.items.map(\.name) == ["orders"])
+            }
+            #expect(server.requests.count { $0.line.contains("sort=") } == 1)
+        }
+    }
+
     @Test("too many requests says how long to wait, where the server says so")
     func throttled() async throws {
         for (header, wait) in [("Retry-After: 7\r\n", Duration.seconds(7)), ("Retry-After: soon\r\n", nil), ("", nil)] {

@@ -1,7 +1,9 @@
 import AMQP
 import AMQPClient
 import AMQPServer
+import Access
 import Broker
+import Foundation
 import Management
 import Synchronization
 import Testing
@@ -66,7 +68,9 @@ struct MessageMoverTests {
     }
 
     private func withDesk(_ body: (Desk) async throws -> Void) async throws {
-        let broker = try await RunningBroker.start()
+        var users = Users()
+        users.add("billing", password: "billing")
+        let broker = try await RunningBroker.start(NodeConfiguration(users: users, seed: 1))
         do {
             let uri = try AMQPURI("amqp://\(try #require(broker.amqpAddress))")
             let connection = try await ClientConnection.open(uri)
@@ -166,7 +170,7 @@ struct MessageMoverTests {
         }
     }
 
-    @Test("only what matches goes; what was passed over stays, and a message of another user's is left out and counted")
+    @Test("only what matches goes; what was passed over stays")
     func selection() async throws {
         try await withDesk { desk in
             try await desk.declare("old")
@@ -181,6 +185,85 @@ struct MessageMoverTests {
             #expect(try await desk.drain("new").map(\.body) == ["m7", "m27", "m47", "m67", "m71", "m75", "m79", "m87"])
             #expect(tally.moved == 8 && tally.unselected == 92)
             #expect(try await desk.ready("old") == 92)
+        }
+    }
+
+    @Test("a message with another user's user-id stays and is counted; one with the mover's own goes")
+    func foreign() async throws {
+        try await withDesk { desk in
+            try await desk.declare("old")
+            try await desk.declare("new")
+            var uri = desk.uri
+            (uri.user, uri.password) = ("billing", "billing")
+            let billing = try await ClientConnection.open(uri)
+            try await Desk(uri: uri, channel: billing.openChannel()).publish(3, to: "old") { _ in
+                BasicProperties(userID: "billing")
+            }
+            await billing.close()
+            try await desk.publish(2, to: "old") { _ in BasicProperties(userID: "guest") }
+            let tally = try await desk.move(MoveOrder(from: Self.old, to: .queue("new"), count: 100))
+            #expect(tally.moved == 2 && tally.foreign == 3 && tally.problem == nil)
+            #expect(try await desk.drain("new").map(\.properties?.userID) == ["guest", "guest"])
+            #expect(try await desk.drain("old").map(\.properties?.userID) == ["billing", "billing", "billing"])
+        }
+    }
+
+    @Test("the broker's counters are taken off, and CC and BCC get other names")
+    func changedHeaders() async throws {
+        try await withDesk { desk in
+            try await desk.declare("old")
+            try await desk.declare("new")
+            let copies = FieldValue.array([.string("audit")])
+            try await desk.publish(1, to: "old") { _ in
+                BasicProperties(headers: [
+                    "BCC": copies, "CC": copies, "kept": .int8(1), "x-acquired-count": .int64(4),
+                    "x-delivery-count": .int64(2),
+                ])
+            }
+            #expect(try await desk.move(MoveOrder(from: Self.old, to: .queue("new"), count: 1)).moved == 1)
+            #expect(
+                try await desk.drain("new").map(\.properties?.headers)
+                    == [["BCC-moved": copies, "CC-moved": copies, "kept": .int8(1)]])
+        }
+    }
+
+    @Test(
+        "dead letters are selected by their last reason, and by their timestamp or else the time of that death",
+        arguments: [
+            ("reason=expired", ["m1", "m2"]), ("reason=rejected", ["m0"]), ("age>2h", ["m0", "m2"]),
+            ("age<2h", ["m1"]), ("reason=expired age>2h", ["m2"]),
+        ])
+    func reasonAndAge(_ conditions: String, _ selected: [String]) async throws {
+        try await withDesk { desk in
+            try await desk.declare("old")
+            try await desk.declare("new")
+            let now = UInt64(Date().timeIntervalSince1970)
+            let yesterday = now - 86_400
+            func deaths(_ all: (reason: String, time: UInt64)...) -> FieldTable {
+                ["x-death": .array(all.map { .table(["reason": .string($0.reason), "time": .timestamp($0.time)]) })]
+            }
+            let messages = [
+                BasicProperties(headers: deaths(("rejected", yesterday), ("expired", yesterday))),
+                BasicProperties(headers: deaths(("expired", now), ("rejected", yesterday))),
+                BasicProperties(headers: deaths(("expired", now)), timestamp: yesterday),
+                BasicProperties(),
+            ]
+            try await desk.publish(messages.count, to: "old") { messages[$0] }
+            _ = try await desk.move(
+                MoveOrder(from: Self.old, to: .queue("new"), count: 4, selection: MessageSelection(parsing: conditions))
+            )
+            #expect(try await desk.drain("new").map(\.body) == selected)
+        }
+    }
+
+    @Test("a dead letter without x-first-death-queue goes back to the queue of the last entry of x-death")
+    func originOfOldBrokers() async throws {
+        try await withDesk { desk in
+            for queue in ["old", "first", "later"] { try await desk.declare(queue) }
+            let deaths = FieldValue.array([.table(["queue": .string("later")]), .table(["queue": .string("first")])])
+            try await desk.publish(1, to: "old") { _ in BasicProperties(headers: ["x-death": deaths]) }
+            #expect(try await desk.move(MoveOrder(from: Self.old, to: .origin, count: 1)).moved == 1)
+            #expect(try await desk.ready("first") == 1)
         }
     }
 
