@@ -7,13 +7,16 @@ import Testing
 @Suite("faults of the past")
 struct FaultTests {
     private static let folder = Repository.root.appending(path: "Tests/ConformanceTests/faults")
+    /// Without `list-20000-queues`, which judges the speed of a release build: see Tests/README.md.
     private static let scripts = [
         "kill-before-first-write",
         "confirm-before-disk",
         "quorum-messages-come-back",
         "nested-arguments",
         "silent-connections-end-broker",
+        "silent-connections-stay",
         "http-bodies-before-password",
+        "other-sites-and-users",
         "refusal-not-heard",
         "large-bodies-block-publishers",
         "nothing-in-the-log",
