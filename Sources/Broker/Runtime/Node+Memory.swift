@@ -29,7 +29,11 @@ extension Node {
             serveRelays()
             packMessages()
             beginMemoryWindow()
-            if queueCensus.count % Limits.coolingWindows == 0 { coolUnacked() }
+            // Not only in every tenth window itself: a census of very many queues may end in a later one.
+            if memoryWindow / Limits.coolingWindows > upkeep.lastCooling {
+                upkeep.lastCooling = memoryWindow / Limits.coolingWindows
+                coolUnacked()
+            }
             quietMemoryChecks += 1
         }
         if !isMemoryShort {

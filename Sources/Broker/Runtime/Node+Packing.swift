@@ -88,6 +88,8 @@ extension Node {
 struct MemoryUpkeep {
     /// A pass is moving unacknowledged messages that are on disk out of memory.
     var isCoolingUnacked = false
+    /// When the last such pass was due, in units of `Limits.coolingWindows` memory checks.
+    var lastCooling: UInt64 = 0
     /// A pass is packing messages.
     var isPacking = false
     /// The pass has packed a message.

@@ -8,8 +8,6 @@ struct QueueCensus {
 
     /// The result of the last whole census.
     private(set) var sums = Sums()
-    /// How many censuses have ended.
-    private(set) var count: UInt64 = 0
     /// The census under way: the queues that it has not read yet, and the sums of the others.
     private var running: (rest: Range<Int>, sums: Sums)?
 
@@ -31,7 +29,7 @@ struct QueueCensus {
         }
         rest = rest.dropFirst(Limits.sliceEntries)
         running = rest.isEmpty ? nil : (rest, found)
-        if rest.isEmpty { (sums, count) = (found, count + 1) }
+        if rest.isEmpty { sums = found }
         return rest.isEmpty
     }
 }
