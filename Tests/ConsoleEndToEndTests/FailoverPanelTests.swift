@@ -2,13 +2,15 @@ import TestSupport
 import Testing
 
 /// Failovers in a real terminal: keystrokes crash and restart a node of the demo, and a RabbitMQ cluster loses a node.
-@Suite("the Failover panel in a terminal", .serialized, .timeLimit(.minutes(10)))
+@Suite("the Failover panel in a terminal", .ownThread, .serialized, .timeLimit(.minutes(10)))
 struct FailoverPanelTests {
     @Test("a node of the demo is crashed and restarted by keystroke, and what that did to its queues is shown")
     func demo() async throws {
         let terminal = try await TmuxSession([Repository.warren, "demo"], columns: 100, lines: 40)
         try await terminal.wait(forText: "nodes 3/3")
-        try terminal.press("6")
+        // The tour would take the line of a receipt back after some seconds.
+        try terminal.type(":tour off")
+        try terminal.press("Enter", "6")
         let name = try await select(terminal)
         try terminal.press("f")
         try await terminal.wait(forText: "Fault: ‹ \(name) ›")

@@ -26,9 +26,11 @@ public final class TmuxSession: Sendable {
         // The shell stays after the program's end, so that what the program left on the terminal can be looked at.
         let line = "\(words); printf 'ended with %s\\n' $?; exec cat"
         var settings: [String] = []
-        for (name, value) in environment.merging(Self.locale, uniquingKeysWith: { own, _ in own }).sorted(by: {
-            $0.key < $1.key
-        }) { settings += ["-e", "\(name)=\(value)"] }
+        // The console's logs must not end up among those of the person who runs the tests.
+        let defaults = Self.locale.merging(["XDG_STATE_HOME": folder.path]) { $1 }
+        for (name, value) in defaults.merging(environment, uniquingKeysWith: { $1 }).sorted(by: <) {
+            settings += ["-e", "\(name)=\(value)"]
+        }
         _ = try await eventually("a tmux server") { () -> Bool? in
             let tried = try Command.run(
                 ["tmux", "-u", "-N", "-S", socket, "new-session", "-d", "-s", "test"] + settings + [
