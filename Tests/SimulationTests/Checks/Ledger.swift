@@ -50,6 +50,15 @@ final class Ledger {
         var next = 0
     }
 
+    // Messages refer to their channels and transactions, and these to them. Without this each seed would leave 3 MB.
+    deinit {
+        for message in messages {
+            message.publisher.published = []
+            message.publisher.unsentMessage = nil
+            message.transaction?.messages = []
+        }
+    }
+
     func add(_ message: MessageModel) {
         messages.append(message)
         for place in message.certainQueues {
