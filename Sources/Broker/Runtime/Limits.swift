@@ -88,7 +88,7 @@ enum Limits {
     /// Queues, connections or channels described in one slice of a listing.
     static let listedPerSlice = 64
     /// Queues whose counters are read in one slice.
-    static let countedPerSlice = 512
+    static let countedPerSlice = 256
     /// Pattern-matching steps in one slice when policies are matched to queues and exchanges.
     static let policyStepsPerSlice = 65_536
     /// A list describes a queue's consumers only up to this many.

@@ -23,11 +23,11 @@ struct QueueCensus {
         guard var (rest, found) = running else { return false }
         // The list has closed its gaps, so unread queues have moved to the front: begin again.
         if rest.upperBound > queues.slots.count { (rest, found) = (queues.slots.indices, Sums()) }
-        for case let queue? in queues.slots[rest.prefix(Limits.sliceEntries)] {
+        for case let queue? in queues.slots[rest.prefix(Limits.countedPerSlice)] {
             found.residentBytes += queue.residentBytes
             found.readyMessages += queue.readyCount
         }
-        rest = rest.dropFirst(Limits.sliceEntries)
+        rest = rest.dropFirst(Limits.countedPerSlice)
         running = rest.isEmpty ? nil : (rest, found)
         if rest.isEmpty { sums = found }
         return rest.isEmpty

@@ -1,15 +1,20 @@
 /// All that filtering and sorting need of a queue. It is a tenth of a ``QueueInfo`` in size, so that an endpoint can
 /// choose a page among very many queues and describe only those on the page.
-public struct QueueSortKey: Sendable {
+public struct QueueSortKey: Hashable, Sendable {
     let id: QueueID
     private let number: Double?
     private let text: String?
 
     /// The key of a queue in a list that is sorted by a field, or not sorted.
     public init(_ queue: QueueInfo, by field: QueueSortField?) {
-        id = queue.id
-        number = field?.number(of: queue)
-        text = field?.text(of: queue)
+        self.init(queue.id, number: field?.number(of: queue), text: field?.text(of: queue))
+    }
+
+    /// The key of a queue whose field is this number or this text; neither if the field is not provided.
+    public init(_ id: QueueID, number: Double? = nil, text: String? = nil) {
+        self.id = id
+        self.number = number
+        self.text = text
     }
 
     /// Whether this queue comes before another. Missing values come last in both directions. Equal values are sorted by

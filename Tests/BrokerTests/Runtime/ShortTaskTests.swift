@@ -26,7 +26,7 @@ struct ShortTaskTests {
     func census() throws {
         let node = Node(NodeConfiguration(seed: 1), now: Instant(nanoseconds: 0))
         let client = try WireClient(node, opening: [1])
-        let count = 2 * Limits.sliceEntries + 1
+        let count = 2 * Limits.countedPerSlice + 1
         for number in 1...count {
             client.send(QueueDeclare(queue: "q\(number)"), 1)
             client.tick()
@@ -45,11 +45,11 @@ struct ShortTaskTests {
     func censusOfFewer() throws {
         let node = Node(NodeConfiguration(seed: 1), now: Instant(nanoseconds: 0))
         let client = try WireClient(node, opening: [1])
-        for number in 0...Limits.sliceEntries {
+        for number in 0...Limits.countedPerSlice {
             client.send(QueueDeclare(queue: "q\(number)"), 1)
             client.tick()
         }
-        client.publish([1], to: "q\(Limits.sliceEntries)", 1)
+        client.publish([1], to: "q\(Limits.countedPerSlice)", 1)
         client.tick()
         var (queues, census) = (node.queueList, QueueCensus())
         census.begin(queues)

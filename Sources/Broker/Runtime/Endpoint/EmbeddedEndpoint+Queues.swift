@@ -6,7 +6,7 @@ extension EmbeddedEndpoint {
     /// those on the page.
     public func queues(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
         let keys = try await rows(perSlice: Limits.countedPerSlice, of: { $0.queueList.slots }) { node, queue, up in
-            QueueSortKey(node.listed(node.figures(of: queue), queue, up), by: request.sort)
+            node.sortKey(of: queue, by: request.sort, up: up)
         }
         let page = try request.positions(among: keys.map(\.value))
         let ids = page.items.map { keys[$0].id }
@@ -64,6 +64,31 @@ private struct QueueRow<Value: Sendable>: Sendable {
 }
 
 extension Node {
+    /// The key that the queue's description has. The fields of a classic queue are read directly where that is possible:
+    /// even a short description takes several times as long to make.
+    func sortKey(of queue: ClassicQueue, by field: QueueSortField?, up: [String]) -> QueueSortKey {
+        let id = QueueID(vhost: queue.virtualHost.name, name: queue.name)
+        func key(_ number: Double?) -> QueueSortKey { QueueSortKey(id, number: queue.isRemote ? nil : number) }
+        func key(rateOf counter: (MessageCounters) -> UInt64) -> QueueSortKey {
+            key(queue.readings.measured(0, counter).rate)
+        }
+        switch (field, queue.settings.isQuorum) {
+        case (nil, _): return QueueSortKey(id)
+        case (.name, _): return QueueSortKey(id, text: id.name)
+        case (.vhost, _): return QueueSortKey(id, text: id.vhost)
+        case (.messages, false): return key(Double(queue.readyCount + queue.unackedCount))
+        case (.messagesReady, false): return key(Double(queue.readyCount))
+        case (.messagesUnacknowledged, false): return key(Double(queue.unackedCount))
+        case (.consumers, false): return key(Double(queue.consumers.count))
+        case (.memory, false): return key(Double(queue.residentBytes))
+        case (.publishRate, false): return key(rateOf: \.publish)
+        case (.deliverRate, false): return key(rateOf: \.deliverGet)
+        case (.ackRate, false): return key(rateOf: \.ack)
+        case (.type, _), (.state, _), (.node, _), (_, true):
+            return QueueSortKey(listed(figures(of: queue), queue, up), by: field)
+        }
+    }
+
     /// A queue's description for a list: if this node does not know the contents, it says whether their node is down.
     fileprivate func listed(_ info: QueueInfo, _ queue: ClassicQueue, _ up: [String]) -> QueueInfo {
         guard knowledge(of: queue) == .nothing else { return info }
