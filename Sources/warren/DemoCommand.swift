@@ -23,8 +23,8 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         var broker = broker
         broker.nodes = broker.nodes ?? 3
         broker.faults = broker.nodeCount > 1
-        let log = try EventLog.ofConsole()
-        defer { log.finish() }
+        let log = EventLog.ofConsole()
+        defer { log?.finish() }
         let running = try await ConsoleSession.beforeScreen(isEphemeral: broker.data == nil) { [broker] in
             try await broker.start(defaultPort: 0, log: log)
         }

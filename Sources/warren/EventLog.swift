@@ -40,18 +40,21 @@ final class EventLog: Sendable {
     }
 
     /// The log of brokers in the console's own process: `$XDG_STATE_HOME/warren/console.log`, by default under
-    /// `~/.local/state`, readable only by its owner. Throws if the file cannot be written.
-    static func ofConsole() throws -> EventLog {
+    /// `~/.local/state`, readable only by its owner. If the file cannot be written, standard error says so, and there is
+    /// no log: the console must also work with a read-only home.
+    static func ofConsole() -> EventLog? {
         let folder = ActionLog.standard(environment: ProcessInfo.processInfo.environment).file
             .deletingLastPathComponent()
-        try FileManager.default.createDirectory(
+        // If the folder cannot be made, `open` fails and says why.
+        try? FileManager.default.createDirectory(
             at: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
         let file = folder.appending(path: "console.log").path(percentEncoded: false)
         let size = try? FileManager.default.attributesOfItem(atPath: file)[.size] as? Int
         let flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | (size ?? 0 > sizeMax ? O_TRUNC : 0)
         let descriptor = open(file, flags, 0o600)
         guard descriptor >= 0 else {
-            throw Failure("\(file) cannot be written: \(String(cString: strerror(errno)))", .ioError)
+            Main.standardError("warren: no log is kept: \(file) cannot be written: \(String(cString: strerror(errno)))")
+            return nil
         }
         return EventLog(.info, to: FileHandle(fileDescriptor: descriptor, closeOnDealloc: true))
     }

@@ -45,8 +45,8 @@ struct WarrenCommand: AsyncParsableCommand, ConsoleHost {
             return try end.get()
         }
         let settings = try display.settings(label: broker.data == nil ? "ephemeral" : nil)
-        let log = try EventLog.ofConsole()
-        defer { log.finish() }
+        let log = EventLog.ofConsole()
+        defer { log?.finish() }
         let running = try await ConsoleSession.beforeScreen(isEphemeral: broker.data == nil) {
             try await broker.start(defaultPort: 5672, log: log)
         }

@@ -31,6 +31,13 @@ struct CommandLineTests {
         #expect(outcome.status == 2 && outcome.errors.contains("--uri"))
     }
 
+    @Test("the console starts although its log cannot be written, and says so")
+    func noLog() throws {
+        let outcome = try Command.run(
+            [Repository.warren, "--amqp-port", "0"], environment: ["XDG_STATE_HOME": "/dev/null/state"])
+        #expect(outcome.status == 0 && outcome.errors.contains("no log is kept"), "\(outcome.errors)")
+    }
+
     @Test("the broker inside the console writes its log to a file")
     func log() async throws {
         let (port, state) = (try FreePort.next(), try TemporaryFolder())
