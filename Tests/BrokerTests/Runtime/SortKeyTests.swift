@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Keys by which queues are sorted")
 struct SortKeyTests {
-    @Test("every node has the key for a queue that its description of the queue has, whatever the field")
+    @Test("a queue's key agrees with its description, for every field and on every node")
     func sameAsDescription() throws {
         let cluster = try TestCluster()
         let client = try cluster.client(1)
@@ -42,5 +42,8 @@ struct SortKeyTests {
                 }
             }
         }
+        let withoutHome = try cluster.node(2).sortKey(
+            of: cluster.queue("classic", on: 2), by: .state, up: Array(up.dropFirst()))
+        #expect(withoutHome == QueueSortKey(home.id, text: "down"))
     }
 }

@@ -35,9 +35,10 @@ extension EmbeddedEndpoint {
                 { rows.append(QueueRow(id: $0.id, knowledge: node.knowledge(of: $0), value: describe(node, $0, up))) },
                 finished: { reply((node.configuration.name, newest, rows)) })
         }
-        guard lists.count >= up.count else {
+        let answered = up.filter { name in lists.contains { $0.name == name } }
+        guard answered == up else {
             // A node has stopped meanwhile: its queues must be described as down.
-            return try await rows(perSlice: perSlice, up: lists.map(\.name), of: queues, describe)
+            return try await rows(perSlice: perSlice, up: answered, of: queues, describe)
         }
         // Which queues exist is said by the endpoint's own node, or else by the node with the newest metadata.
         guard let known = lists.first(where: { $0.name == address }) ?? lists.max(by: { $0.newest < $1.newest }) else {
@@ -64,8 +65,8 @@ private struct QueueRow<Value: Sendable>: Sendable {
 }
 
 extension Node {
-    /// The key that the queue's description has. The fields of a classic queue are read directly where that is possible:
-    /// even a short description takes several times as long to make.
+    /// A queue's sort key. Most fields of a classic queue are read directly, because even a short description takes
+    /// several times as long to make; `SortKeyTests` checks that both ways agree.
     func sortKey(of queue: ClassicQueue, by field: QueueSortField?, up: [String]) -> QueueSortKey {
         let id = QueueID(vhost: queue.virtualHost.name, name: queue.name)
         func key(_ number: Double?) -> QueueSortKey { QueueSortKey(id, number: queue.isRemote ? nil : number) }
