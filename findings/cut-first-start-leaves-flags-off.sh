@@ -4,7 +4,7 @@
 # Guess: a node that was stopped before it ever served a client is as good as new at its next start.
 # Seen with RabbitMQ 3.10.8 and pika 1.3.2: the second start finds the database of the first, takes the node for an
 # upgraded one and leaves every feature flag off. It looks healthy, and closes the connection of a client that declares
-# a quorum queue. A container that a liveness probe ends during a slow first start is in this state.
+# a quorum queue. A container that a liveness probe ends during a slow first start can be in this state.
 #
 #     one start: 9 of 9 feature flags enabled, quorum queue declared
 #     first start cut short: 0 of 9 feature flags enabled, connection closed with 541

@@ -9,7 +9,7 @@ public final class TestBroker: Sendable {
     private let process: ChildProcess
 
     /// How long a broker may take to accept connections. A RabbitMQ on a busy machine has taken over 90 seconds.
-    private static let startDeadline = Duration.seconds(600)
+    private static let startDeadline = Duration.seconds(400)
 
     private init(_ process: ChildProcess) async throws {
         self.process = process
