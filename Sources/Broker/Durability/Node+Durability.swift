@@ -125,7 +125,7 @@ extension Node {
         }
         recorder?.becameDurable(journal.durable, at: now)
         if isShuttingDown {
-            writeJournal()
+            flushJournal()
             // Mirrors may wait for what the disk has now.
             cluster?.sendLast()
             tellWritten()
@@ -151,6 +151,8 @@ extension Node {
     }
 
     private func tellWritten() {
+        // A node that has shut down ticks no more, but a read that ends late may still add records.
+        if isShuttingDown { flushJournal() }
         guard !journal.isBusy, let done = onWritten else { return }
         onWritten = nil
         done()

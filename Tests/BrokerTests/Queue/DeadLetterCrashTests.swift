@@ -196,6 +196,35 @@ struct DeadLetterCrashTests {
         #expect(try disk.afterCrash().start(now: node.now).found.messages == 0)
     }
 
+    @Test(
+        "a node that shuts down comes to its end, and has each dead letter once, also if a read ends only afterwards",
+        arguments: [false, true])
+    func readAfterShutdown(isWriting: Bool) throws {
+        let disk = coldDisk()
+        let (node, _) = try disk.start()
+        let client = try WireClient(node, opening: [1, 2])
+        declare(client)
+        client.settle(disk)
+        client.send(BasicConsume(queue: "q", consumerTag: "c"), 1)
+        for number in 1...50 { client.publish("\(number)", to: "", key: "q", persistent: true, 2) }
+        client.settle(disk)
+        for _ in 0..<12 { _ = node.tick(now: node.now.advanced(milliseconds: 200)) }
+        client.settle(disk)
+        client.send(BasicNack(deliveryTag: 50, multiple: true, requeue: false), 1)
+        client.tick()
+        client.tick(at: node.now.nanoseconds + 2 * Limits.deadLetterPauseNanoseconds)
+        client.publish("last", to: "", key: "dead", persistent: true, 2)
+        node.shutDown(now: node.now)
+        if !isWriting { while disk.sync() {} }
+        #expect(disk.answerReads())
+        #expect(node.journal.appended > node.journal.written, "the dead letters are records that no tick will write")
+        var isWritten = false
+        node.whenWritten { isWritten = true }
+        while disk.sync() {}
+        #expect(isWritten)
+        #expect(try disk.afterCrash().start(now: node.now).found.messages == 51)
+    }
+
     @Test("a large body goes on without being written again, and is whole after a crash and after the journal is anew")
     func largeBody() throws {
         for isCold in [false, true] {
