@@ -172,6 +172,8 @@ private struct Walk {
     private mutating func press(_ entry: ActionTable.Entry, on name: String) async throws {
         let what = "\(entry.name) on \(name) in \(desk.state.place.title)"
         let reason = desk.state.barred(entry)
+        // The Failover panel keeps its picture by itself, some time after a crash.
+        let wasLive = desk.state.isLive
         await desk.press([entry.keys[0]])
         if let reason {
             #expect(desk.state.dialog == nil && desk.state.receipt?.text.contains(reason) == true, "\(what)")
@@ -185,7 +187,7 @@ private struct Walk {
             if [.problemsOnly, .follow, .allColumns].contains(entry.action) { await desk.press([entry.keys[0]]) }
             if entry.action == .interval { await desk.run("refresh 1") }
             if entry.action == .pause {
-                try await desk.wait(for: "a pause") { !$0.isLive }
+                try await desk.wait(for: wasLive ? "a pause" : "the end of the pause") { $0.isLive != wasLive }
             }
             try await desk.press("z", until: "the present") { $0.isLive }
             return
