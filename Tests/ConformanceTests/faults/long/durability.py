@@ -32,13 +32,15 @@ class Durability:
         return not self.load.faults["DID NOT START"]
 
     def end_and_start(self):
-        self.load.ends.append(self.load.last_durable)
+        last_durable = self.load.last_durable
         if self.loses_power or self.random.random() < 0.8:
             self.broker.kill()
             self.counts["power losses" if self.loses_power else "kills"] += 1
         else:
             self.broker.stop(30)
             self.counts["orderly ends"] += 1
+        # Only now: a client that connects while the broker stops belongs to the run that ends.
+        self.load.ends.append(last_durable)
         return self.start()
 
     def fault_api(self, node, fault):
