@@ -12,6 +12,7 @@ import Testing
 /// fixed, so that every run of the tests is the same.
 ///
 /// - `WARREN_SIMULATION_SEEDS=N` runs N seeds (say 1000, in release) instead of the few of an ordinary test run.
+/// - `WARREN_SIMULATION_FIRST=F` begins with the seed F, so that several processes can share a long run.
 /// - `WARREN_SIMULATION_SEED=S` runs the seed S alone and prints every step.
 /// - `WARREN_SIMULATION_HASHES=FILE` writes a line "seed hash" for each seed, so that two processes can be compared:
 ///   their hashes are equal unless something depends on what differs between processes, as dictionaries do.
@@ -28,7 +29,8 @@ struct SimulationTests {
 
     private static var seeds: ClosedRange<UInt64> {
         if let one = number("WARREN_SIMULATION_SEED") { return one...one }
-        return firstSeed...(firstSeed + max(number("WARREN_SIMULATION_SEEDS") ?? ordinaryCount, 1) - 1)
+        let first = number("WARREN_SIMULATION_FIRST") ?? firstSeed
+        return first...(first + max(number("WARREN_SIMULATION_SEEDS") ?? ordinaryCount, 1) - 1)
     }
 
     private struct Outcome: Equatable {

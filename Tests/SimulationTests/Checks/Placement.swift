@@ -92,8 +92,10 @@ final class Placement {
             isPerhapsGone = true
         } else if !survives {
             goneAt = step
-        } else if !message.isPromised, !isKnownDurable, message.handledAt ?? .max >= durable {
-            isPerhapsLost = true
+        } else if !message.isPromised, !isKnownDurable {
+            // A commit of several slices delivers its first messages before its last record is written. Without that
+            // record the start undoes the whole commit, however much of it the disk has.
+            if message.transaction != nil || message.handledAt ?? .max >= durable { isPerhapsLost = true }
         }
     }
 
