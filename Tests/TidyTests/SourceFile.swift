@@ -1,6 +1,6 @@
 /// A text file of the repository, as the rules see it.
 struct SourceFile: Sendable {
-    /// Path from the top of the repository, such as `Sources/Broker/Runtime/Node.swift`.
+    /// Path from the top of the repository, such as `Sources/Broker/Node/Node.swift`.
     let path: String
     let text: String
     /// Lines as they are.
