@@ -7,6 +7,11 @@ let settings: [SwiftSetting] = [
     .enableUpcomingFeature("InternalImportsByDefault"),
 ]
 
+/// Compiles the deliberate bugs of `PlantedFault`, with which tests show that their checks work. Not in the product.
+let plantedFaults: SwiftSetting =
+    Context.environment["WARREN_ONLY"] == nil
+    ? .define("PLANTED_FAULTS", .when(configuration: .debug)) : .define("PLANTED_FAULTS")
+
 let package = Package(
     name: "warren",
     platforms: [.macOS(.v15)],
@@ -55,7 +60,7 @@ let package = Package(
         .target(name: "Journal", dependencies: ["CJournal"], swiftSettings: settings),
         .target(name: "Access", swiftSettings: settings),
         .target(name: "Management", swiftSettings: settings),
-        .target(name: "Raft", swiftSettings: settings),
+        .target(name: "Raft", swiftSettings: settings + [plantedFaults]),
 
         .target(name: "Terminal", dependencies: ["CNcurses"], swiftSettings: settings),
         .target(
@@ -65,7 +70,7 @@ let package = Package(
                 .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "HeapModule", package: "swift-collections"),
             ],
-            swiftSettings: settings),
+            swiftSettings: settings + [plantedFaults]),
         .target(
             name: "AMQPServer",
             dependencies: [

@@ -154,8 +154,10 @@ public final class Node {
     /// Memory checks since the last event: a check sees the effect of the ticks before it.
     @exclusivity(unchecked) var quietMemoryChecks = 0
 
-    /// A deliberate bug, which only tests set, to show that their checks find it.
-    package var plantedFault: PlantedFault?
+    #if PLANTED_FAULTS
+        /// A deliberate bug, which only tests set, to show that their checks find it.
+        package var plantedFault: PlantedFault?
+    #endif
 
     /// Called when an event outside a tick needs one.
     public var wake: (() -> Void)?

@@ -1,24 +1,27 @@
-/// Deliberate bugs, which tests set to show that their checks find them. No product sets one.
-package enum PlantedFault: Sendable {
-    /// A publish whose content comes in a later read is confirmed as soon as its method is there, before any queue
-    /// has the message.
-    case confirmBeforeEnqueue
-    /// An acknowledgement in a commit confirms the message's publish before the disk has the message or the commit.
-    case confirmInCommit
-    /// The topology is written again even before its first change, with index 0, and no start can read that index.
-    case unreadableFirstIndex
-    /// The leader of a quorum queue confirms commands that are only in its own log, before they are committed.
-    case answerFromLog
-    /// A quorum queue treats a publish that is sent again as a new one.
-    case forgetDuplicates
-    /// A node treats a transaction that another node sends again as a new one.
-    case forgetTransactions
-    /// An outbox removes a transaction once it has been sent, before the receiver has stored it.
-    case settleWhenSent
-    /// The leader of a mirrored queue confirms messages that its mirrors do not have yet.
-    case confirmBeforeMirrors
-    /// The leader of a quorum queue does not write down that dead letters have arrived.
-    case forgetArrivedDeadLetters
-    /// A quorum queue requeues deliveries kept for a transaction when the transaction's node is down.
-    case forgetPreparations
-}
+#if PLANTED_FAULTS
+    /// Deliberate bugs, which tests set to show that their checks find them. A release build has none of them:
+    /// `Package.swift` defines `PLANTED_FAULTS` only in builds for tests.
+    package enum PlantedFault: Sendable {
+        /// A publish whose content comes in a later read is confirmed as soon as its method is there, before any queue
+        /// has the message.
+        case confirmBeforeEnqueue
+        /// An acknowledgement in a commit confirms the message's publish before the disk has the message or the commit.
+        case confirmInCommit
+        /// The topology is written again even before its first change, with index 0, and no start can read that index.
+        case unreadableFirstIndex
+        /// The leader of a quorum queue confirms commands that are only in its own log, before they are committed.
+        case answerFromLog
+        /// A quorum queue treats a publish that is sent again as a new one.
+        case forgetDuplicates
+        /// A node treats a transaction that another node sends again as a new one.
+        case forgetTransactions
+        /// An outbox removes a transaction once it has been sent, before the receiver has stored it.
+        case settleWhenSent
+        /// The leader of a mirrored queue confirms messages that its mirrors do not have yet.
+        case confirmBeforeMirrors
+        /// The leader of a quorum queue does not write down that dead letters have arrived.
+        case forgetArrivedDeadLetters
+        /// A quorum queue requeues deliveries kept for a transaction when the transaction's node is down.
+        case forgetPreparations
+    }
+#endif

@@ -71,10 +71,11 @@ extension Channel {
             return used
         }
         assembly = PublishAssembly(route: route, key: Array(key), isMandatory: isMandatory)
-        if node.plantedFault == .confirmBeforeEnqueue, isConfirming {
-            confirms.publishSettled()
-            noteConfirms()
-        }
+        #if PLANTED_FAULTS
+            if node.plantedFault == .confirmBeforeEnqueue, isConfirming {
+                connection.send(BasicAck(deliveryTag: confirms.lastPublished + 1), on: number)
+            }
+        #endif
         return frame.byteCount
     }
 
@@ -207,14 +208,11 @@ extension Channel {
             fail(.noExchange(whole.route?.exchange.name ?? "", connection.virtualHost.name))
             return
         }
-        let isConfirmDue = isConfirming
-        if node.plantedFault == .confirmBeforeEnqueue { isConfirming = false }
         publishComplete(
             whole.finish(), on: current,
             to: (whole.header ?? []).withUnsafeBytes { current.queues(for: $0) }, deliveryMode: whole.deliveryMode,
             bodyBytes: whole.bodyBytes,
             lifetime: whole.lifetime, isMandatory: whole.isMandatory)
-        isConfirming = isConfirmDue
     }
 
     // MARK: Into the queues

@@ -228,7 +228,10 @@ extension Node {
         if let below { return reclaiming = (below.segment, journal.appended) }
         // Messages behind these segments may keep garbage in the journal until these are gone: all of it counts.
         let size = damagedThrough == nil ? journal.byteCount : .max
-        if last >= topology, size > topologyBytes * Limits.snapshotGain || plantedFault == .unreadableFirstIndex {
+        #if PLANTED_FAULTS
+            if plantedFault == .unreadableFirstIndex, last >= topology { return rewriteTopology() }
+        #endif
+        if last >= topology, size > topologyBytes * Limits.snapshotGain {
             rewriteTopology()
         } else {
             replicas.rewrite(through: last, freeing: size)

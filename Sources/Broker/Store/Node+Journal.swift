@@ -90,9 +90,16 @@ extension Node {
     /// a commit the publisher waits for the disk, because a crash may undo the commit with all that it has published.
     @inline(__always)
     func acknowledge(_ entry: QueueEntry, of queue: ClassicQueue) {
-        guard committing == nil || plantedFault == .confirmInCommit else { return drop(entry, of: queue) }
+        guard mayConfirmEarly else { return drop(entry, of: queue) }
         if !entry.isCold, segments.references(to: entry.record) == 1 { confirmEarly(segments.bytes(of: entry.record)) }
         end(entry, of: queue)
+    }
+
+    private var mayConfirmEarly: Bool {
+        #if PLANTED_FAULTS
+            if plantedFault == .confirmInCommit { return true }
+        #endif
+        return committing == nil
     }
 
     /// Removes a message from a queue for any other reason. Its publisher waits for the disk.

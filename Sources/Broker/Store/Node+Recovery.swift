@@ -301,12 +301,13 @@ extension Node {
     }
 
     private func takeTopology(_ payload: UnsafeRawBufferPointer, _ reading: inout Reading) -> Bool {
-        guard let (index, change) = try? TopologyRecord.decode(payload), index >> 62 == 0,
-            index > 0 || plantedFault != .unreadableFirstIndex
-        else {
+        guard let (index, change) = try? TopologyRecord.decode(payload), index >> 62 == 0 else {
             reading.unreadableChanges += 1
             return false
         }
+        #if PLANTED_FAULTS
+            if plantedFault == .unreadableFirstIndex, index == 0 { reading.unreadableChanges += 1 }
+        #endif
         let newest = topologyIndex
         _ = apply(change, index: index)
         topologyIndex = max(newest, index)

@@ -291,9 +291,10 @@ final class TransactionEnd: CommitWaiter {
     /// by now go on: those leaders may lack them, and no client would learn of the loss. Such a queue may get a dead
     /// letter twice.
     private func passOver(upTo mark: UInt64, in node: Node) {
-        guard let last = transaction.marks.last(where: { $0.transaction <= mark }),
-            node.plantedFault != .forgetTransactions
-        else { return }
+        guard let last = transaction.marks.last(where: { $0.transaction <= mark }) else { return }
+        #if PLANTED_FAULTS
+            if node.plantedFault == .forgetTransactions { return }
+        #endif
         var moved: [Transaction.Publish] = []
         for var publish in transaction.publishes.prefix(last.publishes) {
             // The mirrors may lack the message. If one of them took over now, it would be lost.

@@ -29,7 +29,9 @@ extension TransactionOutbox {
         guard next == steps.count else { return node.rollForward.note(self) }
         phase = .sent
         relay.commit(channel, for: self)
-        if node.plantedFault == .settleWhenSent { isTaken() }
+        #if PLANTED_FAULTS
+            if node.plantedFault == .settleWhenSent { isTaken() }
+        #endif
     }
 
     /// False where the message must be read back first.

@@ -50,7 +50,10 @@ extension RaftGroup {
         let firstIndex = isLogResetUnwritten ? 1 : firstUnwritten ?? log.last.index + 1
         var hardState: HardState?
         if isHardStateUnwritten {
-            hardState = HardState(term: term, vote: plantedFault == .forgetVote ? nil : vote)
+            hardState = HardState(term: term, vote: vote)
+            #if PLANTED_FAULTS
+                if plantedFault == .forgetVote { hardState = HardState(term: term, vote: nil) }
+            #endif
             hardStateTicket = lastTicket
         }
         output.writes.append(

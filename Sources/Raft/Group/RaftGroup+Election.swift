@@ -130,7 +130,7 @@ extension RaftGroup {
                 member: $0, isVoter: membership.isVoter($0), isUp: upNodes.contains($0.node), next: next)
         }
         // Entries of earlier terms commit only together with one of the leader's own term (Raft §5.4.2, §8).
-        termStart = plantedFault == .countOldTerms ? log.last.index : append(.termStart, RaftPayload()).index
+        termStart = appendTermStart()
         updateQuorumDeadline(now: now)
     }
 
@@ -142,5 +142,15 @@ extension RaftGroup {
         noticeDeadline = nil
         for read in reads { output.reads.append(RaftRead(group: id, context: read.context, index: nil)) }
         reads = []
+    }
+}
+
+extension RaftGroup {
+    /// Returns the index of the term's first entry.
+    private mutating func appendTermStart() -> UInt64 {
+        #if PLANTED_FAULTS
+            if plantedFault == .countOldTerms { return log.last.index }
+        #endif
+        return append(.termStart, RaftPayload()).index
     }
 }

@@ -21,7 +21,12 @@ extension RaftGroup {
         }
         guard accept(append.entries) else { return }
         let lastNew = append.previous.index + UInt64(append.entries.count)
-        if plantedFault == .truncateCommitted { forgetEverything(behind: lastNew) }
+        #if PLANTED_FAULTS
+            if plantedFault == .truncateCommitted, lastNew < log.last.index {
+                truncate(from: max(lastNew, log.base.index) + 1)
+                commitIndex = max(appliedIndex, min(commitIndex, log.last.index))
+            }
+        #endif
         verifiedIndex = max(verifiedIndex, min(lastNew, log.last.index))
         commitIndex = max(commitIndex, min(append.commit, verifiedIndex))
         if append.entries.isEmpty || lastNew <= durableIndex { isReplyDue = true }
@@ -43,13 +48,6 @@ extension RaftGroup {
         }
         for entry in entries[first...] { append(entry) }
         return true
-    }
-
-    /// A planted fault: the follower takes an append for the whole log, so a late append removes the entries behind it.
-    private mutating func forgetEverything(behind index: UInt64) {
-        guard index < log.last.index else { return }
-        truncate(from: max(index, log.base.index) + 1)
-        commitIndex = max(appliedIndex, min(commitIndex, log.last.index))
     }
 
     /// Tells the leader where the logs may agree. This is no promise, so it need not wait for the disk.

@@ -176,7 +176,7 @@ extension RaftGroup {
 
     /// Commits the entries that a majority has durably, up to one of this term (Raft §5.3, §5.4.2).
     mutating func advanceCommit(now: UInt64) {
-        let own = plantedFault == .countSelfUnsynced ? log.last.index : durableIndex
+        let own = ownCountedIndex
         let isOwnCounted = isVoter
         var best = commitIndex
         if isOwnCounted { consider(own, own: own, best: &best) }
@@ -197,10 +197,29 @@ extension RaftGroup {
         needsFlush = true
     }
 
+    /// How far the leader's own copy counts for a majority: as far as its disk has it.
+    private var ownCountedIndex: UInt64 {
+        #if PLANTED_FAULTS
+            if plantedFault == .countSelfUnsynced { return log.last.index }
+        #endif
+        return durableIndex
+    }
+
+    /// Whether a majority commits this entry. For an entry of an earlier term it does not (Raft §5.4.2).
+    private func mayCommitByCounting(_ index: UInt64) -> Bool {
+        #if PLANTED_FAULTS
+            if plantedFault == .countOldTerms { return true }
+        #endif
+        return log.term(at: index) == term
+    }
+
     private func consider(_ index: UInt64, own: UInt64, best: inout UInt64) {
-        guard index > best, log.term(at: index) == term || plantedFault == .countOldTerms else { return }
+        guard index > best, mayCommitByCounting(index) else { return }
         var count = isVoter && own >= index ? 1 : 0
         for peer in progress where peer.isVoter && peer.match >= index { count += 1 }
-        if count >= membership.majority || plantedFault == .confirmBeforeMajority { best = index }
+        if count >= membership.majority { best = index }
+        #if PLANTED_FAULTS
+            if plantedFault == .confirmBeforeMajority { best = index }
+        #endif
     }
 }

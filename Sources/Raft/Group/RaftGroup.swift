@@ -81,8 +81,10 @@ public struct RaftGroup: Sendable {
     var log: RaftLog
     var memberships: MembershipHistory
     var random: RaftRandom
-    /// A deliberate bug, which only tests set.
-    package var plantedFault: PlantedFault?
+    #if PLANTED_FAULTS
+        /// A deliberate bug, which only tests set.
+        package var plantedFault: PlantedFault?
+    #endif
 
     // Peers.
     /// Sorted.

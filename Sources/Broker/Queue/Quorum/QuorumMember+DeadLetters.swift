@@ -73,9 +73,10 @@ extension QuorumMember {
     /// again.
     private func sayHowFar() {
         let arrived = deadLettering.arrived
-        guard arrived > max(deadLettering.said, machine.deadLettersTaken),
-            node.plantedFault != .forgetArrivedDeadLetters
-        else { return }
+        guard arrived > max(deadLettering.said, machine.deadLettersTaken) else { return }
+        #if PLANTED_FAULTS
+            if node.plantedFault == .forgetArrivedDeadLetters { return }
+        #endif
         var batch = QuorumBatch.ofLeader()
         batch.deadLettersTaken(upTo: arrived)
         if propose(batch.finish()) { deadLettering.said = arrived }

@@ -66,7 +66,9 @@ final class QuorumMember: ReplicatedMachine {
             self.machine = machine
         }
         lease = QuorumLease(of: machine, from: node.now)
-        plantFault()
+        #if PLANTED_FAULTS
+            machine.plantedFault = node.plantedFault
+        #endif
         replica = RaftReplica(
             id: Self.group(of: queue), member: member, stored: state, floor: floor, machine: self, node: node)
         if let (mark, bytes) = stored.snapshot { replica.snapshots = [(mark.position.index, bytes)] }
@@ -79,12 +81,6 @@ final class QuorumMember: ReplicatedMachine {
         } catch {
             throw SnapshotUnreadable()
         }
-    }
-
-    /// Plants faults in the machine, to test the tests.
-    private func plantFault() {
-        machine.forgetsDuplicates = node.plantedFault == .forgetDuplicates
-        machine.forgetsPreparations = node.plantedFault == .forgetPreparations
     }
 
     /// The node of the leader, as far as is known here.
@@ -147,11 +143,14 @@ final class QuorumMember: ReplicatedMachine {
         var batch = batch
         guard QuorumBatch.stampTime(node.wallMilliseconds, in: &batch) else { return false }
         let isTaken = (try? replica.propose(batch)) != nil
-        guard node.plantedFault == .answerFromLog, let header = batch.withUnsafeBytes({ QuorumBatchHeader($0) }),
-            header.node > 0
-        else { return isTaken }
-        tell(header.node, header.incarnation) { $0.confirmed(header.end - 1) }
-        sendReplies()
+        #if PLANTED_FAULTS
+            if node.plantedFault == .answerFromLog, let header = batch.withUnsafeBytes({ QuorumBatchHeader($0) }),
+                header.node > 0
+            {
+                tell(header.node, header.incarnation) { $0.confirmed(header.end - 1) }
+                sendReplies()
+            }
+        #endif
         return isTaken
     }
 
@@ -353,14 +352,18 @@ final class QuorumMember: ReplicatedMachine {
         // Reading the snapshot puts the messages that are left into new batches.
         guard isWasteful, let packed = try? Self.read(snapshot) else { return }
         machine = packed
-        plantFault()
+        #if PLANTED_FAULTS
+            machine.plantedFault = node.plantedFault
+        #endif
     }
 
     func install(_ snapshot: [UInt8]) throws(SnapshotUnreadable) {
         machine = try Self.read(snapshot)
         // The queue may have been used meanwhile.
         lease.renew(node.now)
-        plantFault()
+        #if PLANTED_FAULTS
+            machine.plantedFault = node.plantedFault
+        #endif
         loggedBytes = 0
         effects.removeAll()
     }

@@ -415,7 +415,9 @@ final class MirrorLeader {
 
     /// Whether confirms must wait for a mirror.
     var mustWait: Bool {
-        guard node.plantedFault != .confirmBeforeMirrors else { return false }
+        #if PLANTED_FAULTS
+            if node.plantedFault == .confirmBeforeMirrors { return false }
+        #endif
         return mirroring?.inSync.isEmpty == false || !missed.isEmpty || sessions.contains(where: \.isCounted)
     }
 

@@ -36,7 +36,11 @@ extension QuorumMachine {
             {
                 effects.end(origin.consumers)
                 endConsumers(of: origin, command.flags & QuorumBatch.Flags.failure != 0 ? .lost : .client)
-                while forgetsPreparations, let prepared = origin.prepared.popLast() { end(prepared) }
+                #if PLANTED_FAULTS
+                    while plantedFault == .forgetPreparations, let prepared = origin.prepared.popLast() {
+                        end(prepared)
+                    }
+                #endif
                 origin.forgetAnswers()
                 serve(effects: &effects)
             }
@@ -59,7 +63,13 @@ extension QuorumMachine {
         for number in header.first..<header.end {
             guard let command = QuorumCommand(bytes, at: place) else { return }
             place = command.end
-            if number < next, !(forgetsDuplicates && command.kind == .enqueue) {
+            #if PLANTED_FAULTS
+                if plantedFault == .forgetDuplicates, command.kind == .enqueue {
+                    apply(command, bytes, number, of: origin, slot: slot, effects: &effects)
+                    continue
+                }
+            #endif
+            if number < next {
                 answerAgain(command, bytes, number, of: origin, effects: &effects)
             } else {
                 apply(command, bytes, number, of: origin, slot: slot, effects: &effects)

@@ -47,10 +47,9 @@ struct QuorumMachine: ~Copyable {
     var totals = QuorumTotals()
     /// Whether there may be messages that expire; without any, expiry costs nothing.
     var hasExpiring = false
-    /// Planted faults, to test the tests: repeated publishes count again, and deliveries kept for transactions are
-    /// given back.
-    var forgetsDuplicates = false
-    var forgetsPreparations = false
+    #if PLANTED_FAULTS
+        var plantedFault: PlantedFault?
+    #endif
 
     /// An empty queue.
     init(limits: QuorumLimits) { self.limits = limits }
