@@ -136,14 +136,13 @@ final class MetadataGroup: ReplicatedMachine {
 
     /// Proposes the end of a node. This proposal times out, because the node may be back by then.
     func proposeEnd(of home: QueueHome) {
-        let nobody = Origin.control(0)
-        propose(.nodeDown(home), from: nobody, purpose: "note that node \(home.node) is down")
+        propose(.nodeDown(home), from: .check, purpose: "note that node \(home.node) is down")
     }
 
     /// Proposes changes of the leaders and mirrors of mirrored queues. `Mirrors` proposes them again as long as they
     /// are needed.
     func propose(mirrors changes: [MirrorChange]) {
-        propose(.mirrors(changes), from: .control(0), purpose: "change mirrored queues")
+        propose(.mirrors(changes), from: .check, purpose: "change mirrored queues")
     }
 
     /// Whether the deletion of an unused queue is proposed and not applied yet.
@@ -225,7 +224,7 @@ final class MetadataGroup: ReplicatedMachine {
     func abandon() {
         appliedElsewhere = [:]
         tellWhatIsKnown()
-        giveUp { if case .control = $0.origin { true } else { false } }
+        giveUp { if case .control = $0.origin { true } else { $0.origin == .check } }
     }
 
     private func limit(of waiting: Outstanding) -> UInt64? {

@@ -18,7 +18,7 @@ extension Channel {
     @inline(__always)
     func deliver(_ entry: QueueEntry, to consumer: Consumer) {
         lastDeliveryTag &+= 1
-        let isRedelivered = entry.flags & QueueEntry.redelivered != 0
+        let isRedelivered = entry.isRedelivered
         let bytes = UnsafeRawPointer(node.segments.bytes(of: entry.record))
         let shape = MessageRecord.shape(of: bytes)
 
@@ -83,7 +83,7 @@ extension Channel {
     private func delivered(
         _ entry: QueueEntry, from queue: ClassicQueue, to consumer: Consumer?, isAutomaticAck: Bool
     ) {
-        if entry.flags & QueueEntry.redelivered != 0 {
+        if entry.isRedelivered {
             queue.counters.redeliver &+= 1
             node.counters.redeliver &+= 1
             counters.redeliver &+= 1
@@ -96,7 +96,7 @@ extension Channel {
             node.acknowledge(entry, of: queue)
             return
         }
-        if entry.flags & QueueEntry.relayed == 0 {
+        if !entry.isRelayed {
             queue.unackedCount &+= 1
             queue.unackedBytes &+= Int(entry.bodyBytes)
         } else {
@@ -106,7 +106,8 @@ extension Channel {
             node.counters.deliver &+= 1
             counters.deliver &+= 1
             consumer.unacked &+= 1
-            if !entry.isLimitedElsewhere { channelUnacked &+= 1 }
+            // The home of a relayed delivery applies the channel-wide prefetch to it.
+            if entry.relay == nil { channelUnacked &+= 1 }
         }
         node.noteDelivered(entry, of: queue)
         var held = node.held(entry)
@@ -127,7 +128,7 @@ extension Channel {
         connection.outbound.writeFrame(.method, channel: number) { writer in
             writer.write(BasicGetOK.id.rawValue)
             writer.write(lastDeliveryTag)
-            writer.write(entry.flags & QueueEntry.redelivered != 0 ? 1 as UInt8 : 0)
+            writer.write(entry.isRedelivered ? 1 as UInt8 : 0)
             writer.write(UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: shape.keyBytes))
             writer.write(UInt32(clamping: queue.distant?.readyCount ?? queue.readyCount))
         }

@@ -57,7 +57,7 @@ extension Channel {
     /// Sends a settlement to the node that made the delivery. Returns that node, or nil if it has forgotten it.
     func settleRelayed(_ delivery: UnackedDelivery, _ settlement: Settlement) -> UInt32? {
         // order-free: there is one at most
-        guard let relay = connection.relays.values.first(where: { $0.number == delivery.entry.expiry }),
+        guard let relay = connection.relays.values.first(where: { $0.number == delivery.entry.relay }),
             let inner = relay.known(reference), relay.settle(delivery, settlement, on: inner)
         else { return nil }
         return relay.home
@@ -78,7 +78,7 @@ extension Channel {
     /// Whether a delivery was made before this node became the leader of its queue. Settling it has no effect then, but
     /// the node that delivered it is told.
     func isForeign(_ delivery: UnackedDelivery, _ settlement: Settlement) -> Bool {
-        guard delivery.entry.flags & QueueEntry.relayed == 0 else {
+        guard !delivery.entry.isRelayed else {
             _ = settleRelayed(delivery, settlement)
             return true
         }

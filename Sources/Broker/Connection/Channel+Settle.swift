@@ -82,7 +82,7 @@ extension Channel {
         if let consumer = delivery.consumer?.takeUnretainedValue() {
             let hadCredit = consumer.hasCredit
             consumer.unacked -= 1
-            if !delivery.entry.isLimitedElsewhere {
+            if delivery.entry.relay == nil {
                 channelUnacked -= 1
                 if channelPrefetch > 0, channelUnacked == channelPrefetch - 1 { resumeConsumers() }
             }

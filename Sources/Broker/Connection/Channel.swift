@@ -347,7 +347,7 @@ final class Channel {
         while sending == nil, let answer = heldAnswers.popFirst() {
             if case .got(let entry, let queue) = answer {
                 queue.heldGets -= 1
-                if queue.mirroring != nil, queue.isRemote, entry.flags & QueueEntry.relayed == 0,
+                if queue.mirroring != nil, queue.isRemote, !entry.isRelayed,
                     case .request(.basicGet(let get), _)? = waiting
                 {
                     // Another node leads the queue by now, and has the message: ask again.

@@ -194,7 +194,7 @@ final class ClassicFetch {
             let message = node.message(entry, in: queue, truncate: truncate)
             messages.append(message)
             fetchedBytes += message.payload.count
-            if entry.flags & QueueEntry.redelivered != 0 {
+            if entry.isRedelivered {
                 queue.counters.redeliver &+= 1
                 node.counters.redeliver &+= 1
             }
@@ -256,7 +256,7 @@ extension Node {
         return FetchedMessage(
             exchange: key.map { String(decoding: $0.exchange, as: UTF8.self) } ?? "",
             routingKey: key.map { String(decoding: $0.routingKey, as: UTF8.self) } ?? "",
-            redelivered: entry.flags & QueueEntry.redelivered != 0, payload: payload, payloadBytes: shape.bodyBytes,
+            redelivered: entry.isRedelivered, payload: payload, payloadBytes: shape.bodyBytes,
             properties: properties?.json ?? [:], messagesLeft: queue.readyCount)
     }
 }

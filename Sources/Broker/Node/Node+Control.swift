@@ -26,7 +26,7 @@ extension Node {
         if let completed = controlAnswers.removeValue(forKey: number) { return completed(answer) }
         // The caller got an error meanwhile: the message goes back.
         guard case .got(let entry, let queue) = answer else { return }
-        (queue.distant as? QuorumQueue)?.end(entry.expiry)
+        (queue.distant as? QuorumQueue)?.end(entry.subscription)
         queue.putBack(entry)
     }
 

@@ -116,7 +116,7 @@ extension Node {
             }
         case .control(let number):
             answerControl(number, answer)
-        case .node:
+        case .node, .check:
             break
         }
     }
@@ -305,7 +305,7 @@ extension Node {
     private func proposeEnd(ofUnused queue: ClassicQueue) {
         guard cluster?.metadata.isEndProposed(ofUnused: queue.id) != true else { return }
         let change = TopologyChange.deleteQueue(virtualHost: queue.virtualHost.name, name: queue.name, id: queue.id)
-        proposals.append(Proposal(change: change, origin: .control(0), unused: queue.id))
+        proposals.append(Proposal(change: change, origin: .check, unused: queue.id))
     }
 
     func exclusiveUse(_ queue: ClassicQueue) -> ProtocolException {

@@ -57,7 +57,7 @@ extension Node {
         queue.watchUse(again: now.advanced(milliseconds: Limits.unusedRetryMilliseconds))
         // While this node does not serve clients, it carries out no requests: they would pile up.
         guard isServing else { return }
-        submit(.reap(queueID: id), from: .control(0), in: queue.virtualHost)
+        submit(.reap(queueID: id), from: .check, in: queue.virtualHost)
     }
 
     func fireTimers() {

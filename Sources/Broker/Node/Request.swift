@@ -1,13 +1,16 @@
 internal import AMQP
 
 /// Who gets the answer to a request. An answer for a closed channel is dropped.
-enum Origin {
+enum Origin: Hashable {
     /// A channel, suspended until the answer comes.
     case channel(ChannelReference)
     /// The control plane, by the number of its request.
     case control(UInt64)
-    /// The node itself, which needs no answer.
+    /// The node itself, which needs no answer. A cluster tries until the request has been carried out.
     case node
+    /// A regular check of the node, which needs no answer. A cluster gives the request up after a while, because it may
+    /// be out of date by then. The next check asks again if necessary.
+    case check
 
     /// The connection that asks, to check access to exclusive queues.
     var connection: ConnectionID? {

@@ -15,7 +15,7 @@ extension Node {
 
     /// Settles a delivery: the message is requeued, dead-lettered or removed.
     func settle(_ entry: QueueEntry, of queue: ClassicQueue, _ settlement: Settlement) {
-        if entry.flags & QueueEntry.relayed != 0 || queue.isForeign(entry) {
+        if entry.isRelayed || queue.isForeign(entry) {
             // The message is not among this node's present contents: only the reference to it is released.
             queue.foreignUnacked -= 1
             forget(entry)

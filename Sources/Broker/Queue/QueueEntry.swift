@@ -18,8 +18,8 @@ struct QueueEntry: BitwiseCopyable {
     /// Bit in `flags`, together with `journaled`: the message is in the journal only to free memory. It does not
     /// survive a restart, so its end is not journaled.
     static let spilled: UInt32 = 32
-    /// Bit in `flags`: another node delivered the message. `sequence` is then that node's delivery tag, and `expiry`
-    /// the number of the relay. Also set for `disowned` deliveries.
+    /// Bit in `flags`: another node delivered the message; see `init(deliveryTag:relay:record:bodyBytes:flags:)`. Also
+    /// set for `disowned` deliveries.
     static let relayed: UInt32 = 64
     /// Bit in `flags` of an unacknowledged delivery: changes each time this node stops leading the queue, so that older
     /// deliveries are recognised.
@@ -38,29 +38,52 @@ struct QueueEntry: BitwiseCopyable {
     /// Bytes of the body, for the queue's statistics.
     let bodyBytes: UInt32
     var flags: UInt32
-    /// When it expires, in nanoseconds on the node's clock; `never` for most.
-    let expiry: UInt64
+    /// Holds `expiry`, `relay` or `subscription`. An entry has only one of them, and must fit into 32 bytes.
+    private let detail: UInt64
 
     /// A message whose record lies in memory.
     @inline(__always)
     init(sequence: UInt64, record: RecordPosition, bodyBytes: UInt32, flags: UInt32, expiry: UInt64) {
-        self.init(sequence: sequence, place: record.rawValue, bodyBytes: bodyBytes, flags: flags, expiry: expiry)
+        self.init(sequence: sequence, place: record.rawValue, bodyBytes: bodyBytes, flags: flags, detail: expiry)
+    }
+
+    /// A delivery that another node has sent over a relay. That node's delivery tag is the `sequence`.
+    init(deliveryTag: UInt64, relay: UInt64, record: RecordPosition, bodyBytes: UInt32, flags: UInt32) {
+        self.init(
+            sequence: deliveryTag, place: record.rawValue, bodyBytes: bodyBytes, flags: flags | Self.relayed,
+            detail: relay)
+    }
+
+    /// A delivery of a quorum queue.
+    init(sequence: UInt64, subscription: UInt64, record: RecordPosition, bodyBytes: UInt32, flags: UInt32) {
+        self.init(sequence: sequence, place: record.rawValue, bodyBytes: bodyBytes, flags: flags, detail: subscription)
     }
 
     /// A cold message: its record is only in the journal.
     init(sequence: UInt64, cold location: JournalLocation, bodyBytes: UInt32, flags: UInt32, expiry: UInt64) {
         self.init(
             sequence: sequence, place: location.rawValue, bodyBytes: bodyBytes,
-            flags: flags | Self.cold | Self.journaled | Self.bits(of: location.segment), expiry: expiry)
+            flags: flags | Self.cold | Self.journaled | Self.bits(of: location.segment), detail: expiry)
     }
 
-    private init(sequence: UInt64, place: UInt64, bodyBytes: UInt32, flags: UInt32, expiry: UInt64) {
+    private init(sequence: UInt64, place: UInt64, bodyBytes: UInt32, flags: UInt32, detail: UInt64) {
         self.sequence = sequence
         self.place = place
         self.bodyBytes = bodyBytes
         self.flags = flags
-        self.expiry = expiry
+        self.detail = detail
     }
+
+    /// For a message of a classic queue on this node: when it expires, in nanoseconds on the node's clock, or `never`.
+    @inline(__always)
+    var expiry: UInt64 { detail }
+    /// The number of the relay that brought the delivery; nil if none did.
+    @inline(__always)
+    var relay: UInt64? { isRelayed && detail != Self.noRelay ? detail : nil }
+    /// For a delivery of a quorum queue: the id of its `QuorumSubscription`.
+    var subscription: UInt64 { detail }
+
+    private static let noRelay: UInt64 = 0
 
     /// Position of the record in memory; the entry must not be cold.
     @inline(__always)
@@ -77,6 +100,12 @@ struct QueueEntry: BitwiseCopyable {
 
     @inline(__always)
     var isCold: Bool { flags & Self.cold != 0 }
+    @inline(__always)
+    var isRedelivered: Bool { flags & Self.redelivered != 0 }
+    @inline(__always)
+    var isChunked: Bool { flags & Self.chunked != 0 }
+    @inline(__always)
+    var isRelayed: Bool { flags & Self.relayed != 0 }
     @inline(__always)
     var isJournaled: Bool { flags & Self.journaled != 0 }
     /// Whether the message survives a restart, so that its end must be journaled.
@@ -110,7 +139,7 @@ struct QueueEntry: BitwiseCopyable {
     /// The same message, read back into memory.
     func warmed(at record: RecordPosition) -> QueueEntry {
         QueueEntry(
-            sequence: sequence, record: record, bodyBytes: bodyBytes, flags: flags & ~Self.cold, expiry: expiry)
+            sequence: sequence, place: record.rawValue, bodyBytes: bodyBytes, flags: flags & ~Self.cold, detail: detail)
     }
 
     /// The same message, written down at another location.
@@ -122,14 +151,10 @@ struct QueueEntry: BitwiseCopyable {
     }
 
     /// A delivery from an earlier term of this node as the queue's leader: only the current leader has the message now.
-    /// No relay has the number 0.
     var disowned: QueueEntry {
-        QueueEntry(sequence: sequence, place: place, bodyBytes: bodyBytes, flags: flags | Self.relayed, expiry: 0)
+        QueueEntry(
+            sequence: sequence, place: place, bodyBytes: bodyBytes, flags: flags | Self.relayed, detail: Self.noRelay)
     }
-
-    /// Whether another node made this delivery, and applies the channel-wide prefetch to it.
-    @inline(__always)
-    var isLimitedElsewhere: Bool { flags & Self.relayed != 0 && expiry != 0 }
 
     /// The same message, no longer counted for its journal segment.
     var uncounted: QueueEntry {

@@ -43,7 +43,7 @@ extension Node {
         // A message that is not in the journal stays in memory.
         guard location != .none else { return entry }
         guard location < journal.readable else { return nil }
-        if entry.flags & QueueEntry.chunked != 0 {
+        if entry.isChunked {
             coolChunks(of: entry.record)
             return entry
         }
@@ -57,7 +57,7 @@ extension Node {
     @inline(__always)
     func held(_ entry: QueueEntry) -> QueueEntry {
         // The chunks of a large body are still to be sent.
-        guard isCooling, entry.isJournaled, entry.flags & QueueEntry.chunked == 0 else { return entry }
+        guard isCooling, entry.isJournaled, !entry.isChunked else { return entry }
         return cooled(entry) ?? entry
     }
 

@@ -168,7 +168,7 @@ final class CompactionPass {
         node.visitUnacked(
             { [self] node, entry, queue, channel, tag in
                 guard entry.isJournaled(in: segment) else { return nil }
-                if queue.isDeleted || entry.flags & QueueEntry.relayed != 0 || queue.isForeign(entry) {
+                if queue.isDeleted || entry.isRelayed || queue.isForeign(entry) {
                     // A delivery of a deleted queue does not survive a restart, nor does one from an earlier term of this
                     // node as leader: only the current leader has that message. Neither is counted any more.
                     node.noLongerKept(entry)

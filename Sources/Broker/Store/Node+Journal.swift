@@ -111,7 +111,7 @@ extension Node {
 
     @inline(__always)
     private func end(_ entry: QueueEntry, of queue: ClassicQueue) {
-        if let mirrors = queue.mirrors, entry.flags & QueueEntry.relayed == 0 { mirrors.ended(entry) }
+        if let mirrors = queue.mirrors, !entry.isRelayed { mirrors.ended(entry) }
         if entry.isJournaled { noteEnd(entry, queue) }
         if !entry.isCold { release(entry.record) }
     }
@@ -147,7 +147,7 @@ extension Node {
     /// The same for a message in a queue, without its chunks, which are counted separately.
     @inline(__always)
     static func keptBytes(_ entry: QueueEntry) -> Int {
-        keptBytes(entry.flags & QueueEntry.chunked != 0 ? 0 : Int(entry.bodyBytes))
+        keptBytes(entry.isChunked ? 0 : Int(entry.bodyBytes))
     }
 
     /// Journals the ends of this tick's messages in one record.

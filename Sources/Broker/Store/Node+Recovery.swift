@@ -254,7 +254,7 @@ extension Node {
 
     /// Whether every part of a message is there.
     private func isWhole(_ entry: QueueEntry) -> Bool {
-        guard entry.flags & QueueEntry.chunked != 0 else { return true }
+        guard entry.isChunked else { return true }
         let bytes = segments.bytes(of: entry.record)
         let shape = MessageRecord.shape(of: bytes)
         return (0..<shape.chunkCount).allSatisfy { MessageRecord.chunk($0, of: bytes, shape).location != .none }

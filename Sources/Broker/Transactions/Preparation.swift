@@ -34,8 +34,7 @@ final class Preparation {
         for (delivery, settlement) in settlements {
             guard let how = Self.lasting(settlement, of: delivery) else { continue }
             let id = delivery.queue.takeUnretainedValue().id
-            // The `expiry` of a delivery from a quorum queue holds the consumer's id.
-            let holder = Holder(queue: id, consumer: delivery.entry.expiry, settlement: how)
+            let holder = Holder(queue: id, consumer: delivery.entry.subscription, settlement: how)
             if let place = places[holder] {
                 all[place].sequences.append(delivery.entry.sequence)
             } else {

@@ -429,7 +429,7 @@ final class TransactionEnd: CommitWaiter {
         let entry = entry(of: delivery, in: node)
         let queue = delivery.queue.takeUnretainedValue()
         // Only the current leader dead-letters a message, and after a change of leaders the journal here may lack it.
-        guard entry.flags & QueueEntry.relayed == 0, !queue.isForeign(entry) else { return true }
+        guard !entry.isRelayed, !queue.isForeign(entry) else { return true }
         guard entry.isCold else {
             return node.hasChunks(of: entry.record) { [self] in $0.later(.endTransaction(self)) }
         }

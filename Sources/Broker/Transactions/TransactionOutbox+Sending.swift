@@ -120,7 +120,7 @@ extension TransactionOutbox {
                 gatherAgain()
                 return false
             }
-            guard entry.flags & QueueEntry.chunked != 0 || Int(entry.bodyBytes) > Limits.chunkBytes else { continue }
+            guard entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes else { continue }
             let shape = MessageRecord.shape(of: node.segments.bytes(of: entry.record))
             for index in 0..<shape.chunkCount {
                 let memory = node.chunkMemory(index, of: entry.record, shape) { [self] in $0.rollForward.note(self) }

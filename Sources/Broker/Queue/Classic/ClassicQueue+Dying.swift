@@ -6,7 +6,7 @@ extension ClassicQueue {
     /// Whether everything that a dead letter needs is in memory. Starts reading back missing chunks.
     func isWhole(_ entry: QueueEntry) -> Bool {
         guard !entry.isCold else { return false }
-        guard entry.flags & QueueEntry.chunked != 0 || Int(entry.bodyBytes) > Limits.chunkBytes else { return true }
+        guard entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes else { return true }
         // The chunks too: a target queue may refuse the dead letter, which is then dead-lettered again from memory.
         // One waiter is enough: it resumes everything that waits here.
         let wasReading = isReadingChunks

@@ -294,7 +294,7 @@ final class ClassicQueue {
     /// Puts a message back at its position, without marking it redelivered.
     func putBack(_ entry: QueueEntry) {
         // Another node requeues its own deliveries, and a deleted queue takes none: release the message.
-        guard !isDeleted, distant == nil, entry.flags & QueueEntry.relayed == 0 else {
+        guard !isDeleted, distant == nil, !entry.isRelayed else {
             return mirroring == nil ? node.drop(entry, of: self) : node.forget(entry)
         }
         returned.insert(entry)

@@ -5,7 +5,8 @@ internal import DequeModule
 struct OutstandingPublishes {
     /// Publishes of one channel whose command numbers and publish numbers both follow each other.
     struct Run {
-        let channel: ChannelReference
+        /// A channel, or a request of the control plane.
+        let publisher: Origin
         /// The command number of the first publish.
         fileprivate(set) var command: UInt64
         /// The number of the first publish on its channel.
@@ -16,7 +17,7 @@ struct OutstandingPublishes {
         var last: UInt64 { publish + count - 1 }
 
         fileprivate func part(from offset: UInt64, count: UInt64) -> Run {
-            Run(channel: channel, command: command + offset, publish: publish + offset, count: count)
+            Run(publisher: publisher, command: command + offset, publish: publish + offset, count: count)
         }
     }
 
@@ -26,13 +27,13 @@ struct OutstandingPublishes {
     var count: Int { runs.reduce(0) { $0 + Int(clamping: $1.count) } }
 
     /// Adds a channel's publish; commands come in ascending order.
-    mutating func add(_ publish: UInt64, of channel: ChannelReference, command: UInt64) {
-        if let last = runs.last, last.channel == channel, last.command + last.count == command,
+    mutating func add(_ publish: UInt64, of publisher: Origin, command: UInt64) {
+        if let last = runs.last, last.publisher == publisher, last.command + last.count == command,
             last.publish + last.count == publish
         {
             runs[runs.count - 1].count += 1
         } else {
-            runs.append(Run(channel: channel, command: command, publish: publish, count: 1))
+            runs.append(Run(publisher: publisher, command: command, publish: publish, count: 1))
         }
     }
 

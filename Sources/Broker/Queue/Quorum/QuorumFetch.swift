@@ -28,7 +28,7 @@ final class QuorumFetch {
             case .got(let entry, let source):
                 messages.append(node.message(entry, in: source, truncate: truncate))
                 bytes += messages.last?.payload.count ?? 0
-                held.append(entry.expiry)
+                held.append(entry.subscription)
                 let how: QuorumSettlement? =
                     switch mode {
                     case .remove: .ack
@@ -36,7 +36,7 @@ final class QuorumFetch {
                     // `giveBack` ends the pseudo-consumer, which requeues the message.
                     case .requeue, .rejectRequeue: nil
                     }
-                if let how { queue.settle(entry.expiry, entry.sequence, how) }
+                if let how { queue.settle(entry.subscription, entry.sequence, how) }
                 node.release(entry.record)
                 begin(in: node, completed)
             // Messages that have been taken are gone from the queue: without this answer they would be lost.

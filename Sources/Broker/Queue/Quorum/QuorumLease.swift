@@ -91,6 +91,6 @@ extension QuorumMember {
         guard lease.isAnswered(replica.group.appliedIndex), isUnusedTooLong,
             let host = node.quorum.queue(queue)?.queue.virtualHost
         else { return }
-        node.submit(.reap(queueID: queue), from: .control(0), in: host)
+        node.submit(.reap(queueID: queue), from: .check, in: host)
     }
 }

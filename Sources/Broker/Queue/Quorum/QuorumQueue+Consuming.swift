@@ -58,7 +58,8 @@ extension QuorumQueue {
     }
 
     private func attach(_ consumer: Consumer, of channel: ChannelReference, _ origin: Origin) {
-        let subscription = QuorumSubscription(id: node.quorum.newConsumerID(), channel: channel, consumer: consumer)
+        let subscription = QuorumSubscription(
+            id: node.quorum.newConsumerID(), owner: .channel(channel), consumer: consumer)
         consumer.subscription = subscription.id
         subscriptions[subscription.id] = subscription
         node.quorum.note(subscription.id, of: channel, self)
@@ -71,20 +72,17 @@ extension QuorumQueue {
     }
 
     private func get(isAutomaticAck: Bool, _ origin: Origin) -> Answer? {
-        let reference: ChannelReference
         switch origin {
-        case .channel(let channel):
-            guard openChannel(channel) != nil else { return .done }
-            reference = channel
+        case .channel(let channel): guard openChannel(channel) != nil else { return .done }
         // Each request has a pseudo-consumer of its own, which ends after the answer.
-        case .control(let number): reference = ChannelReference(connection: ConnectionID(0), number: 0, opening: number)
-        case .node: return .empty
+        case .control: break
+        case .node, .check: return .empty
         }
-        let id = getters[reference] ?? node.quorum.newConsumerID()
-        if getters[reference] == nil {
-            getters[reference] = id
-            subscriptions[id] = QuorumSubscription(id: id, channel: reference, consumer: nil)
-            if case .channel = origin { node.quorum.note(id, of: reference, self) }
+        let id = getters[origin] ?? node.quorum.newConsumerID()
+        if getters[origin] == nil {
+            getters[origin] = id
+            subscriptions[id] = QuorumSubscription(id: id, owner: origin, consumer: nil)
+            if case .channel(let channel) = origin { node.quorum.note(id, of: channel, self) }
         }
         guard let subscription = subscriptions[id] else { return .empty }
         ask(QuorumRequest(kind: .get(subscription, isAutomaticAck: isAutomaticAck), origin: origin)) {
@@ -163,8 +161,8 @@ extension QuorumQueue {
 
     private func forget(_ subscription: QuorumSubscription) {
         subscriptions[subscription.id] = nil
-        node.quorum.forget(subscription.id, of: subscription.channel)
-        if subscription.consumer == nil { getters[subscription.channel] = nil }
+        node.quorum.forget(subscription.id, of: subscription.owner)
+        if subscription.consumer == nil { getters[subscription.owner] = nil }
     }
 
     /// The leader took this node for dead, requeued a consumer's deliveries and forgot the consumer: subscribes it
@@ -183,10 +181,10 @@ extension QuorumQueue {
         tell { $0.end(lost.id, delivered: lost.delivered) }
         for waiting in lost.got.sorted(by: { $0.key < $1.key }) { node.answer(waiting.value.origin, .empty) }
         guard let consumer = lost.consumer, consumer.subscription == lost.id, !consumer.isCancelled,
-            openChannel(lost.channel) != nil
+            case .channel(let channel) = lost.owner, openChannel(channel) != nil
         else { return }
         let isStarted = lost.isStarted
-        attach(consumer, of: lost.channel, origin)
+        attach(consumer, of: channel, origin)
         subscriptions[consumer.subscription]?.isStarted = isStarted
     }
 
@@ -266,15 +264,14 @@ extension QuorumQueue {
         for sequence in sequences { settle(subscription.id, sequence, .requeue) }
     }
 
-    /// The entry that the channel keeps for a delivery: `sequence` is the queue's, and `expiry` holds the consumer's
-    /// id.
+    /// The entry that the channel keeps for a delivery; nil if the message is malformed.
     private func entry(
         _ sequence: UInt64, _ count: UInt32, _ message: UnsafeRawBufferPointer, _ consumer: UInt64
     ) -> QueueEntry? {
         guard let (record, bodyBytes) = node.store(delivered: message, count: count) else { return nil }
         return QueueEntry(
-            sequence: sequence, record: record, bodyBytes: UInt32(clamping: bodyBytes),
-            flags: count > 0 ? QueueEntry.redelivered : 0, expiry: consumer)
+            sequence: sequence, subscription: consumer, record: record, bodyBytes: UInt32(clamping: bodyBytes),
+            flags: count > 0 ? QueueEntry.redelivered : 0)
     }
 
     private func deliver(

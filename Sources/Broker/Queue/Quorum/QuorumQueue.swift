@@ -48,8 +48,8 @@ final class QuorumQueue: DistantQueue {
     /// By ascending numbers.
     var requests = Deque<(number: UInt64, request: QuorumRequest)>()
     var subscriptions: [UInt64: QuorumSubscription] = [:]
-    /// The pseudo-consumers that hold the `basic.get` deliveries of channels.
-    var getters: [ChannelReference: UInt64] = [:]
+    /// The pseudo-consumers that hold the `basic.get` deliveries of a channel, or of one request of the control plane.
+    var getters: [Origin: UInt64] = [:]
     /// Ready messages, as last reported.
     var readyCount = 0
     private(set) var isDeleted = false
@@ -335,11 +335,10 @@ final class QuorumQueue: DistantQueue {
     }
 
     private func tell(_ run: OutstandingPublishes.Run, isRefused: Bool) {
-        guard let channel = node.channel(run.channel), channel.phase == .open else {
-            // Connections are numbered from 1: see `answerWhenPublished`.
-            guard run.channel.connection == ConnectionID(0) else { return }
-            return node.answerControl(run.channel.opening, isRefused ? .failed(.queueIsFull) : .done)
+        guard case .channel(let reference) = run.publisher else {
+            return node.answer(run.publisher, isRefused ? .failed(.queueIsFull) : .done)
         }
+        guard let channel = node.channel(reference), channel.phase == .open else { return }
         channel.confirms.settle(run.publish, through: run.last, refused: isRefused)
         channel.noteConfirms()
         guard !isRefused, let recorder = node.recorder, recorder.isWatching else { return }
@@ -360,15 +359,14 @@ final class QuorumQueue: DistantQueue {
         }
         guard let command = taken else { return false }
         guard let number, let channel else { return true }
-        publishes.add(number, of: channel.reference, command: command)
+        publishes.add(number, of: .channel(channel.reference), command: command)
         return true
     }
 
     /// Answers a request of the control plane when the message that it has just published is in the queue, or when the
     /// queue has refused it.
     func answerWhenPublished(_ request: UInt64) {
-        let control = ChannelReference(connection: ConnectionID(0), number: 0, opening: request)
-        publishes.add(1, of: control, command: next - 1)
+        publishes.add(1, of: .control(request), command: next - 1)
     }
 
     func commit(_ end: TransactionEnd, of channel: Channel) -> Bool {
@@ -388,8 +386,7 @@ final class QuorumQueue: DistantQueue {
             case .requeue: .requeue
             case .discard: .discard
             }
-        // `expiry` holds the consumer's id: see `entry`.
-        return settle(delivery.entry.expiry, delivery.entry.sequence, how)
+        return settle(delivery.entry.subscription, delivery.entry.sequence, how)
     }
 
     @discardableResult

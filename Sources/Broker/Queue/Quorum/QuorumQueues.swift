@@ -37,7 +37,7 @@ final class QuorumQueues {
         members[id] = nil
         guard let queue = queues.removeValue(forKey: id) else { return }
         // order-free: each by itself
-        for subscription in queue.subscriptions.values { forget(subscription.id, of: subscription.channel) }
+        for subscription in queue.subscriptions.values { forget(subscription.id, of: subscription.owner) }
     }
 
     /// This node is no member of the queue's group any more.
@@ -81,7 +81,9 @@ final class QuorumQueues {
     }
 
     /// A consumer has ended before its channel.
-    func forget(_ consumer: UInt64, of channel: ChannelReference) { consumers[channel]?[consumer] = nil }
+    func forget(_ consumer: UInt64, of owner: Origin) {
+        if case .channel(let channel) = owner { consumers[channel]?[consumer] = nil }
+    }
 
     func channelEnded(_ channel: ChannelReference) {
         guard !consumers.isEmpty, let ending = consumers.removeValue(forKey: channel) else { return }

@@ -12,7 +12,8 @@ final class QuorumSubscription {
 
     /// The consumer's id in the queue.
     let id: UInt64
-    let channel: ChannelReference
+    /// A channel, or one request of the control plane.
+    let owner: Origin
     /// Nil for `basic.get`.
     let consumer: Consumer?
     /// The sequence of the last delivery before the first gap.
@@ -36,9 +37,9 @@ final class QuorumSubscription {
     /// For `basic.get`: deliveries that came before the answer that says which request they are for.
     var early: [UInt64: Pending] = [:]
 
-    init(id: UInt64, channel: ChannelReference, consumer: Consumer?) {
+    init(id: UInt64, owner: Origin, consumer: Consumer?) {
         self.id = id
-        self.channel = channel
+        self.owner = owner
         self.consumer = consumer
     }
 

@@ -13,7 +13,7 @@ extension Relay {
     /// not make it.
     func settle(_ delivery: UnackedDelivery, _ settlement: Settlement, on channel: RelayChannel) -> Bool {
         let entry = delivery.entry
-        guard entry.flags & QueueEntry.relayed != 0, entry.expiry == number, !channel.isClosing,
+        guard entry.relay == number, !channel.isClosing,
             delivery.tag > channel.lastForeignTag
         else { return false }
         switch settlement {

@@ -214,10 +214,10 @@ extension Relay {
             return
         }
         channel.content = nil
-        // The home's delivery tag is the entry's sequence here.
         let entry = QueueEntry(
-            sequence: content.tag, record: record, bodyBytes: UInt32(clamping: content.assembly.bodyBytes),
-            flags: QueueEntry.relayed | (content.isRedelivered ? QueueEntry.redelivered : 0), expiry: number)
+            deliveryTag: content.tag, relay: number, record: record,
+            bodyBytes: UInt32(clamping: content.assembly.bodyBytes),
+            flags: content.isRedelivered ? QueueEntry.redelivered : 0)
         switch content.purpose {
         case .delivery(let consumer?) where !channel.isClosing:
             arrived(Delivery(entry: entry, consumer: consumer, channel: channel))

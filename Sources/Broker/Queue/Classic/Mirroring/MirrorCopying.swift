@@ -82,7 +82,7 @@ final class MirrorCopying {
         }
         node.visitUnacked(
             { [self] _, entry, other, _, _ in
-                if other === queue, !queue.isForeign(entry), entry.flags & QueueEntry.relayed == 0 { look(at: entry) }
+                if other === queue, !queue.isForeign(entry), !entry.isRelayed { look(at: entry) }
                 return nil
             },
             finished: { [self] _ in

@@ -202,7 +202,7 @@ final class Mirrors {
         isDisowning = true
         node.visitUnacked(
             { _, entry, queue, _, _ in
-                entry.flags & QueueEntry.relayed == 0 && queue.isForeign(entry) ? entry.disowned : nil
+                !entry.isRelayed && queue.isForeign(entry) ? entry.disowned : nil
             },
             finished: { [self] _ in
                 isDisowning = false
