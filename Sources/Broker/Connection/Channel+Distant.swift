@@ -128,7 +128,7 @@ extension Channel {
         let queues = ids.compactMap { node.queue(id: $0) }
         let route = Route(
             key: Array(payload), virtualHost: connection.virtualHost, exchange: relays.exchange, queues: queues,
-            dependsOnHeaders: false, isInCluster: false, version: node.topologyVersion, isRelayed: true,
+            dependsOnHeaders: false, version: node.topologyVersion, isRelayed: true,
             isDeadLetter: isDeadLetter)
         lastRoute = route
         return (route, key)

@@ -371,7 +371,6 @@ public final class Node {
                 scheduled.append(queue)
             } else {
                 queue.isScheduled = false
-                queue.lastActive = now
             }
         }
         scheduled.removeFirst(index)

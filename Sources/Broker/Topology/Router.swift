@@ -23,7 +23,7 @@ final class Route {
 
     init(
         key: [UInt8], virtualHost: VirtualHost, exchange: Exchange, queues: [ClassicQueue], dependsOnHeaders: Bool,
-        isInCluster: Bool, version: UInt64, isRelayed: Bool = false, isDeadLetter: Bool = false
+        version: UInt64, isRelayed: Bool = false, isDeadLetter: Bool = false
     ) {
         self.key = key
         self.virtualHost = virtualHost
@@ -100,7 +100,7 @@ struct Router {
         let (queues, usedHeaders) = virtualHost.route(from: found, routingKey) { nil }
         let route = Route(
             key: Array(key), virtualHost: virtualHost, exchange: found, queues: counted(queues),
-            dependsOnHeaders: usedHeaders, isInCluster: node.cluster != nil, version: node.topologyVersion)
+            dependsOnHeaders: usedHeaders, version: node.topologyVersion)
         recent[slot | 1] = recent[slot]
         recent[slot] = route
         return route

@@ -18,8 +18,7 @@ extension RaftGroup {
     /// The snapshot is ignored if there is a newer one, or if this member has joined later and does not know the
     /// membership yet; see `snapshot`.
     ///
-    /// After this the owner may drop stored entries up to `droppableIndex`, and earlier snapshots for which
-    /// `isSnapshotNeeded` is false.
+    /// After this the owner may drop earlier snapshots for which `isSnapshotNeeded` is false.
     public mutating func snapshotTaken(at index: UInt64, keeping trailing: UInt64 = 0, bytes: Int = .max) {
         precondition(index <= appliedIndex, "group \(id) has not given out \(index) to be applied")
         let membership = memberships.membership(at: index)

@@ -204,16 +204,6 @@ public struct RaftGroup: Sendable {
     public var basePosition: LogPosition { log.base }
     /// Memory of the entries in the log, in bytes.
     public var logBytes: Int { log.byteCount }
-    /// The index up to which the owner may drop entries from its stored log now.
-    ///
-    /// It is the base, or 0 while the stored log may still have replaced entries there. If only those up to the base
-    /// were dropped, the replaced entries behind it would look like the ones that follow the snapshot.
-    public var droppableIndex: UInt64 {
-        let isReplacing =
-            isLogResetUnwritten || firstUnwritten.map { $0 <= log.base.index } ?? false
-            || pendingWrites.contains { $0.firstIndex <= log.base.index }
-        return isReplacing ? 0 : log.base.index
-    }
     /// Whether this member leads and has applied all that was committed before it did.
     public var hasCaughtUpAsLeader: Bool { role == .leader && termStart <= appliedIndex }
     /// Whether this member votes.

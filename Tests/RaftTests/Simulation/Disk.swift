@@ -98,3 +98,16 @@ struct Machine: Equatable {
         hash = number(1)
     }
 }
+
+extension RaftGroup {
+    /// The index up to which a disk may drop entries from its stored log now.
+    ///
+    /// It is the base, or 0 while the stored log may still have replaced entries there. If only those up to the base
+    /// were dropped, the replaced entries behind it would look like the ones that follow the snapshot.
+    var droppableIndex: UInt64 {
+        let isReplacing =
+            isLogResetUnwritten || firstUnwritten.map { $0 <= log.base.index } ?? false
+            || pendingWrites.contains { $0.firstIndex <= log.base.index }
+        return isReplacing ? 0 : log.base.index
+    }
+}

@@ -89,8 +89,6 @@ final class ClassicQueue {
     @exclusivity(unchecked) var unackedBytes = 0
     @exclusivity(unchecked) var counters = MessageCounters()
     var readings = Readings(MessageCounters())
-    /// Last delivery, subscribe or cancel. Nothing reads it.
-    var lastActive: Instant
 
     private(set) var consumers = SlotList<Consumer>(\.queuePosition)
     /// Consumers with credit, in round-robin order.
@@ -137,7 +135,6 @@ final class ClassicQueue {
         self.node = node
         isRemote = settings.isQuorum || settings.home.map { $0.node != node.cluster?.configuration.node } ?? false
         deadLetterTarget = try? DeadLetterTarget(settings.arguments, queue: name, virtualHost: virtualHost.name)
-        lastActive = node.now
         lastUsed = node.now
         if settings.isQuorum {
             let target = deadLetterTarget
@@ -321,7 +318,6 @@ final class ClassicQueue {
     func add(_ consumer: Consumer) {
         consumers.append(consumer)
         hadConsumer = true
-        lastActive = node.now
         enterRound(consumer)
     }
 
@@ -339,7 +335,6 @@ final class ClassicQueue {
 
     func remove(_ consumer: Consumer) {
         consumers.remove(consumer)
-        lastActive = node.now
         touch()
     }
 

@@ -10,7 +10,6 @@ struct SortedEntries: ~Copyable {
         /// Behind the last entry.
         var end = 0
 
-        var firstSequence: UInt64 { entries[start].sequence }
         var lastSequence: UInt64 { entries[end - 1].sequence }
     }
 
