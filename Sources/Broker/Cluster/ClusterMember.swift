@@ -54,7 +54,7 @@ final class ClusterMember {
 
     /// When a tick is due even if nothing happens.
     var nextDeadline: Instant? {
-        guard node.storageFailure == nil else { return nil }
+        guard node.store.failure == nil else { return nil }
         let ends = endsDue.map(\.at).min()
         let deadlines = [monitor.nextDeadline, metadata.nextDeadline, ends, mirrors.nextDeadline, relays.attachAt]
         return deadlines.compactMap { $0 }.min().map { Instant(nanoseconds: $0) }
@@ -64,7 +64,7 @@ final class ClusterMember {
 
     /// Takes the bytes of one `send` of a peer. Malformed bytes, or bytes in the name of another node, reset the link.
     func receive(_ bytes: UnsafeRawBufferPointer, from peer: UInt32) {
-        guard node.storageFailure == nil, links.contains(where: { $0.peer == peer }) else { return }
+        guard node.store.failure == nil, links.contains(where: { $0.peer == peer }) else { return }
         var rest = bytes
         do throws(ClusterFrame.Failure) {
             while let frame = try ClusterFrame.next(&rest) { try take(frame, from: peer) }
@@ -194,7 +194,7 @@ final class ClusterMember {
 
     /// Sends the frames of relays and mirrors at the end of a tick.
     func sendRelayed() {
-        guard node.storageFailure == nil else { return }
+        guard node.store.failure == nil else { return }
         mirrors.send()
         relays.send()
         for place in links.indices { links[place].flush(configuration.transport) }
@@ -231,7 +231,7 @@ final class ClusterMember {
 
     /// Does the work that is due, and sends the gathered frames. A node whose disk has failed sends nothing.
     func advance() {
-        guard node.storageFailure == nil else { return }
+        guard node.store.failure == nil else { return }
         if let due = monitor.nextDeadline, due <= node.now.nanoseconds {
             monitor.tick(now: node.now.nanoseconds, into: &heard)
             heartbeats += 1
@@ -311,11 +311,11 @@ final class ClusterMember {
         for (id, messages) in recovered.sorted(by: { $0.key < $1.key }) {
             let queue = node.queue(id: id)
             let isHere = queue?.isRemote == false || queue?.mirroring?.isMirror(configuration.node) == true
-            discarded += node.restore(messages, to: isHere ? queue : nil).discarded
+            discarded += node.store.restore(messages, to: isHere ? queue : nil).discarded
         }
         recovered.removeAll()
         mirrors.caughtUp()
         node.rollForward.noteAll()
-        if node.damagedThrough == nil { node.reclaim() } else { node.compact(always: true) }
+        node.store.space.reclaimAfterStart()
     }
 }

@@ -61,7 +61,7 @@ final class MetadataGroup: ReplicatedMachine {
         if let replica { node.replicas.remove(replica) }
         replica = RaftReplica(
             id: RaftRecord.metadata, member: member ?? MemberID(node: configuration.node), stored: stored,
-            floor: floor ?? node.topologyFloor, machine: self, node: node)
+            floor: floor ?? node.store.topology.floor, machine: self, node: node)
         node.replicas.add(replica)
     }
 
@@ -84,7 +84,7 @@ final class MetadataGroup: ReplicatedMachine {
     /// The member here has lost its data and waits until the leader replaces it. `areOthersLost` says that the members
     /// of the node's other groups may have lost data too.
     func lose(areOthersLost: Bool) {
-        join(StoredState(snapshot: .beginning(.none)), floor: node.journal.segment)
+        join(StoredState(snapshot: .beginning(.none)), floor: node.store.journal.segment)
         replica.areOthersLost = areOthersLost
         replica.lose()
     }
@@ -92,7 +92,7 @@ final class MetadataGroup: ReplicatedMachine {
     /// Starts a new, empty member here, with the identity that the leader has chosen.
     func begin(as member: MemberID) {
         let areOthersLost = replica.areOthersLost
-        join(StoredState(snapshot: .beginning(.none)), as: member, floor: node.journal.segment)
+        join(StoredState(snapshot: .beginning(.none)), as: member, floor: node.store.journal.segment)
         replica.areOthersLost = areOthersLost
         replica.journalBeginning()
         sendAgain()

@@ -19,7 +19,7 @@ extension Channel {
     func deliver(_ entry: QueueEntry, to consumer: Consumer) {
         lastDeliveryTag &+= 1
         let isRedelivered = entry.isRedelivered
-        let bytes = UnsafeRawPointer(node.segments.bytes(of: entry.record))
+        let bytes = UnsafeRawPointer(node.store.memory.bytes(of: entry.record))
         let shape = MessageRecord.shape(of: bytes)
 
         // One reservation for method frame, header frame and the frame of a body that fits into one.
@@ -110,7 +110,7 @@ extension Channel {
             if entry.relay == nil { channelUnacked &+= 1 }
         }
         node.noteDelivered(entry, of: queue)
-        var held = node.held(entry)
+        var held = node.store.entryToHold(entry)
         held.flags |= queue.termFlag
         unacked.append(
             UnackedDelivery(
@@ -123,7 +123,7 @@ extension Channel {
     func sendGetOK(_ entry: QueueEntry, from queue: ClassicQueue, noAck: Bool) {
         if isMuted { return queue.putBack(entry) }
         lastDeliveryTag &+= 1
-        let bytes = UnsafeRawPointer(node.segments.bytes(of: entry.record))
+        let bytes = UnsafeRawPointer(node.store.memory.bytes(of: entry.record))
         let shape = MessageRecord.shape(of: bytes)
         connection.outbound.writeFrame(.method, channel: number) { writer in
             writer.write(BasicGetOK.id.rawValue)
@@ -150,7 +150,7 @@ extension Channel {
     /// Gives an unroutable mandatory message back (AMQP 0-9-1 §1.8.3.8; 312 NO_ROUTE).
     func sendReturn(_ record: RecordPosition) {
         if isMuted { return }
-        let bytes = UnsafeRawPointer(node.segments.bytes(of: record))
+        let bytes = UnsafeRawPointer(node.store.memory.bytes(of: record))
         let shape = MessageRecord.shape(of: bytes)
         connection.outbound.writeFrame(.method, channel: number) { writer in
             writer.write(BasicReturn.id.rawValue)
@@ -173,7 +173,7 @@ extension Channel {
     /// after an empty body the channel goes on only when there is room: otherwise a client that reads nothing could fill
     /// the memory with answers.
     private func sendBody(_ record: RecordPosition, _ shape: MessageRecord.Shape) {
-        node.segments.retain(record)
+        node.store.memory.retain(record)
         sending = BodyCursor(record: record, shape: shape)
         connection.sendingBodies.append(self)
         continueBody()
@@ -191,7 +191,7 @@ extension Channel {
     @discardableResult
     func continueBody() -> Bool {
         guard var cursor = sending else { return true }
-        let bytes = UnsafeRawPointer(node.segments.bytes(of: cursor.record))
+        let bytes = UnsafeRawPointer(node.store.memory.bytes(of: cursor.record))
         let largest = Int(connection.frameMax) - 8
         while cursor.sent < cursor.shape.bodyBytes, connection.hasRoom {
             var count = min(largest, cursor.shape.bodyBytes - cursor.sent)
@@ -199,16 +199,18 @@ extension Channel {
             if cursor.shape.isChunked {
                 let offset = cursor.sent % Limits.chunkBytes
                 let index = cursor.sent / Limits.chunkBytes
-                if offset == 0, index > 0, node.isCooling { node.coolChunk(index - 1, of: cursor.record, cursor.shape) }
+                if offset == 0, index > 0, node.store.isCooling {
+                    node.store.bodies.coolChunk(index - 1, of: cursor.record, cursor.shape)
+                }
                 guard !cursor.isFetching,
-                    let chunk = node.chunkMemory(
+                    let chunk = node.store.bodies.chunkMemory(
                         index, of: cursor.record, cursor.shape, ready: { [self] _ in chunkIsThere() })
                 else {
                     cursor.isFetching = true
                     break
                 }
                 count = min(count, Limits.chunkBytes - offset)
-                source = UnsafeRawPointer(node.segments.bytes(of: chunk)) + offset
+                source = UnsafeRawPointer(node.store.memory.bytes(of: chunk)) + offset
             } else {
                 source = bytes + cursor.shape.bodyOffset + cursor.sent
             }
@@ -222,7 +224,7 @@ extension Channel {
         let isDone = cursor.sent == cursor.shape.bodyBytes && connection.hasRoom
         if isDone {
             sending = nil
-            node.release(cursor.record)
+            node.store.release(cursor.record)
         } else {
             sending = cursor
         }

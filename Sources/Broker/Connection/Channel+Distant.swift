@@ -19,8 +19,8 @@ extension Channel {
         connection.countPublish(bodyBytes: bodyBytes, copies: queues.count)
         let groups = queues.distantGroups
         // Keeps the record until every group has taken the message.
-        node.segments.retain(record)
-        defer { node.release(record) }
+        node.store.memory.retain(record)
+        defer { node.store.release(record) }
         let outcome = node.enqueueLocally(
             record, on: route, queues, deliveryMode: deliveryMode, bodyBytes: bodyBytes, lifetime: lifetime, from: self)
         var number: UInt64?
@@ -108,7 +108,7 @@ extension Channel {
 
     /// Refuses a message from another node that takes this one for the leader of a queue.
     func refuse(_ record: RecordPosition?) {
-        if let record { node.release(record) }
+        if let record { node.store.release(record) }
         guard isConfirming else { return node.counters.dropUnroutable &+= 1 }
         let number = confirms.publish(waitingFor: 1)
         confirms.settle(number, through: number, refused: true)
@@ -146,7 +146,7 @@ extension Node {
         guard !local.isEmpty else {
             counters.publish &+= 1
             route.exchange.counters.publishIn &+= 1
-            release(record)
+            store.release(record)
             return .settled
         }
         return enqueue(

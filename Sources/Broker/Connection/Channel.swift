@@ -130,7 +130,7 @@ final class Channel {
         if let sending {
             // The content stays unfinished: no other frame may follow it on this channel (AMQP 0-9-1 §4.2.6).
             isMuted = true
-            node.release(sending.record)
+            node.store.release(sending.record)
             self.sending = nil
             connection.sendingBodies.removeAll { $0 === self }
             bodySent()
@@ -413,7 +413,7 @@ final class Channel {
         guard phase != .ended else { return }
         release()
         phase = .ended
-        if let sending { node.release(sending.record) }
+        if let sending { node.store.release(sending.record) }
         sending = nil
         connection.sendingBodies.removeAll { $0 === self }
         if !isReplaying { dropHeld() }
@@ -439,7 +439,7 @@ final class Channel {
             queue.heldGets -= 1
             queue.putBack(entry)
         }
-        for last in lastDeliveries { node.release(last.entry.record) }  // order-free: an array
+        for last in lastDeliveries { node.store.release(last.entry.record) }  // order-free: an array
         lastDeliveries = []
         settleDecidedAway()
         if !connection.relays.isEmpty {

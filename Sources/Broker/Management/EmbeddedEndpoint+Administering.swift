@@ -179,7 +179,7 @@ final class ClassicFetch {
     func fetchSome(in node: Node) -> Bool {
         var bytes = Limits.outboundBytesPerTick
         // After a disk failure or during shutdown, pending reads never complete. Another node may lead the queue by now.
-        let isOver = node.storageFailure != nil || node.isShuttingDown || queue.isDeleted || queue.isRemote
+        let isOver = node.store.failure != nil || node.isShuttingDown || queue.isDeleted || queue.isRemote
         while !isOver, messages.count < count, fetchedBytes < Limits.fetchedBodyBytes {
             guard let entry = queue.takeFirst() else {
                 // The next message is still being read back from the journal, or expired ones before it took the slice.
@@ -223,17 +223,17 @@ final class ClassicFetch {
 extension Node {
     /// Whether the first `limit` bytes of a body are in memory; starts to read back missing chunks.
     fileprivate func hasBody(_ entry: QueueEntry, upTo limit: Int?) -> Bool {
-        let shape = MessageRecord.shape(of: segments.bytes(of: entry.record))
+        let shape = store.shape(of: entry.record)
         guard shape.isChunked else { return true }
         let wanted = min(shape.bodyBytes, limit ?? shape.bodyBytes)
         for index in 0..<MessageRecord.chunkCount(wanted) {
-            guard chunkMemory(index, of: entry.record, shape, ready: { _ in }) != nil else { return false }
+            guard store.bodies.chunkMemory(index, of: entry.record, shape, ready: { _ in }) != nil else { return false }
         }
         return true
     }
 
     func message(_ entry: QueueEntry, in queue: ClassicQueue, truncate: Int?) -> FetchedMessage {
-        let bytes = UnsafeRawPointer(segments.bytes(of: entry.record))
+        let bytes = UnsafeRawPointer(store.memory.bytes(of: entry.record))
         let shape = MessageRecord.shape(of: bytes)
         let key = PublishMethod(key: UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: shape.keyBytes))
         let header = UnsafeRawBufferPointer(start: bytes + shape.headerOffset, count: shape.headerBytes)
@@ -246,7 +246,7 @@ extension Node {
                 // `hasBody` has made sure that this chunk is in memory.
                 guard let chunk = MessageRecord.chunk(index, of: bytes, shape).memory else { break }
                 let part = min(Limits.chunkBytes, wanted - payload.count)
-                payload += UnsafeRawBufferPointer(start: UnsafeRawPointer(segments.bytes(of: chunk)), count: part)
+                payload += UnsafeRawBufferPointer(start: UnsafeRawPointer(store.memory.bytes(of: chunk)), count: part)
             }
         } else {
             payload += UnsafeRawBufferPointer(start: bytes + shape.bodyOffset, count: wanted)

@@ -114,8 +114,8 @@ extension Node {
             guard outcome != .refused else { throw .queueIsFull(resource) }
             return queues
         }
-        segments.retain(record)
-        defer { release(record) }
+        store.memory.retain(record)
+        defer { store.release(record) }
         let outcome = enqueueLocally(
             record, on: route, queues, deliveryMode: scan.deliveryMode, bodyBytes: message.body.count,
             lifetime: lifetime, from: nil)

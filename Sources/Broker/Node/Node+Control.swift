@@ -61,6 +61,38 @@ extension Node {
         inTicks(channels, { if $0.1.phase != .ended { visit($0.1) } }, finished: finished)
     }
 
+    /// Visits every delivery that clients hold, a slice a tick, and changes those for which `change`
+    /// returns something.
+    func visitUnacked(
+        _ change:
+            @escaping (Node, QueueEntry, ClassicQueue, ChannelReference, _ tag: UInt64) -> QueueEntry?,
+        finished: @escaping (Node) -> Void
+    ) {
+        var channels = sortedConnections.flatMap { connection in connection.sortedChannels.map(\.reference) }[...]
+        var after: UInt64 = 0
+        later(
+            .control { node in
+                for _ in 0..<Limits.channelsPerSlice {
+                    guard let reference = channels.first else {
+                        finished(node)
+                        return true
+                    }
+                    if let channel = node.channel(reference),
+                        let last = channel.unacked.update(
+                            after: after, limit: Limits.unackedPerSlice,
+                            { change(node, $0.entry, $1, reference, $0.tag) })
+                    {
+                        after = last
+                        return false
+                    }
+                    channels = channels.dropFirst()
+                    after = 0
+                }
+                return false
+            })
+        wakeUnlessTicking()
+    }
+
     private func inTicks<Element>(
         _ elements: some Collection<Element>, perSlice: Int = Limits.listedPerSlice,
         _ visit: @escaping (Element) -> Void, finished: @escaping () -> Void

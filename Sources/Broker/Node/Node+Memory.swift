@@ -6,7 +6,7 @@ internal import Journal
 extension Node {
     /// Memory that counts against the limit: message records, queue entries, messages of quorum queues, buffers of
     /// connections, journal records that wait for the disk.
-    var memoryInUse: Int { segments.occupiedBytes + otherMemory + journal.pendingBytes }
+    var memoryInUse: Int { store.memory.occupiedBytes + otherMemory + store.journal.pendingBytes }
 
     func noteReadingPaused(_ connection: Connection) {
         readingPaused.append(connection)
@@ -27,13 +27,9 @@ extension Node {
             measureMemory()
             endGreediest()
             serveRelays()
-            packMessages()
+            store.packing.packIfWorthIt()
             beginMemoryWindow()
-            // Not only in every tenth window itself: a census of very many queues may end in a later one.
-            if memoryWindow / Limits.coolingWindows > upkeep.lastCooling {
-                upkeep.lastCooling = memoryWindow / Limits.coolingWindows
-                coolUnacked()
-            }
+            store.cooling.coolUnacked(inMemoryCheck: memoryWindow)
             quietMemoryChecks += 1
         }
         if !isMemoryShort {
@@ -88,9 +84,7 @@ extension Node {
 
     /// Whether the disk or a mirror is so far behind that publishers must wait.
     @inline(__always)
-    var isDiskBehind: Bool { isJournalBehind || isMirrorBehind }
-    /// Whether too many bytes wait for the disk.
-    var isJournalBehind: Bool { journal.pendingBytes > Limits.journalPendingBytes }
+    var isDiskBehind: Bool { store.isBehind || isMirrorBehind }
 
     /// What is short, in the words that RabbitMQ sends with `connection.blocked`.
     var shortageReason: String {
@@ -103,7 +97,7 @@ extension Node {
 
     /// Checks the free disk space regularly; while it is too low, also on an idle node.
     private func checkDisk() {
-        guard journal.keepsBytes else { return }
+        guard store.journal.keepsBytes else { return }
         diskFree = configuration.storage.freeBytes
         // Publishers must not take the room that the rest of a snapshot needs.
         isDiskShort =
@@ -114,7 +108,7 @@ extension Node {
         // Another program may free the space, and no event on this node tells.
         watchMemory()
         // Usually a write starts this, but publishers wait.
-        reclaim()
+        store.space.reclaim()
     }
 
     private func watchMemory() {

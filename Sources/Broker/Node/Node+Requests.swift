@@ -76,8 +76,8 @@ extension Node {
             let outcome = apply(proposal.change, index: topologyIndex + 1)
             // A failed change has changed nothing.
             let survives = if case .failed = outcome { false } else { concernsDurable }
-            if survives { journal(proposal.change, index: topologyIndex) }
-            let hasCascade = journalCascade()
+            if survives { store.topology.journal(proposal.change, index: topologyIndex) }
+            let hasCascade = store.topology.journalCascade()
             var binding: Channel?
             if case .bind = proposal.change, case .channel(let reference) = proposal.origin {
                 binding = channel(reference)
@@ -86,7 +86,7 @@ extension Node {
             defer { binding?.replay() }
             if survives || hasCascade {
                 // The answer promises that the change survives a restart.
-                whenDurable(.answer(proposal.origin, outcome))
+                store.whenDurable(.answer(proposal.origin, outcome))
             } else {
                 answerDurably(proposal.origin, outcome)
             }
@@ -98,8 +98,8 @@ extension Node {
     private func answerDurably(_ origin: Origin, _ answer: Answer) {
         if let cluster {
             cluster.metadata.tell(origin, answer)
-        } else if topologyWritten > journal.durable {
-            whenDurable(.answer(origin, answer))
+        } else if !store.topology.isDurable {
+            store.whenDurable(.answer(origin, answer))
         } else {
             self.answer(origin, answer)
         }

@@ -91,8 +91,7 @@ extension Node {
                 let text = "no answer in time: the request may still be carried out"
                 answerControl(number, .failed(ProtocolException(.internalError, text)))
             case .flush:
-                isWatchingFlush = false
-                isFlushDue = true
+                store.flushTimerFired()
             }
         }
         if timers.count > timerLimit { dropIdleTimers() }

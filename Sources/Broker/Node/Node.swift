@@ -19,8 +19,7 @@ public final class Node {
 
     /// Counters of relay channels that have closed: their messages are counted by the clients' own nodes.
     var relayedCounters = MessageCounters()
-    let segments = VolatileSegments()
-    @exclusivity(unchecked) var journal: Journal
+    let store: MessageStore
     var router = Router()
     @exclusivity(unchecked) var counters = MessageCounters()
     var readings = Readings(MessageCounters())
@@ -30,60 +29,13 @@ public final class Node {
     var quietSamples = 0
     private var random: SplitMix64
 
-    // Durability.
-    /// How many unsettled messages each segment of the journal holds.
-    @exclusivity(unchecked) var segmentUse = SegmentUse()
-    /// Bytes of the journal that unsettled messages need, about.
-    @exclusivity(unchecked) var keptBytes = 0
-    var compaction: CompactionPass?
-    /// The journal is not compacted before it has grown to this size.
-    var compactionFloor = 0
-    /// Bytes that the last whole pass of compaction has copied, and `keptBytes` when it began.
-    var lastCompaction = (copiedBytes: 0, keptBytes: 0)
-    /// Work that continues once the disk has taken the current batch.
-    var awaitingWritten: [(Node) -> Void] = []
-    /// Messages settled in this tick, to be noted in the journal.
-    @exclusivity(unchecked) var ended: [MessageName] = []
-    /// The commit of several slices that is being written, and the messages that it has settled.
-    var transactionNumber: UInt64?
-    var transactionEnded: [MessageName] = []
-    /// The commit that is being carried out, of one slice or several.
+    /// The commit whose slice is being carried out.
     @exclusivity(unchecked) var committing: TransactionEnd?
     var failedLogins = FailedLogins()
-    /// Commits of several slices under way.
-    var openTransactions = 0
-    /// The number of the last commit that took several slices.
-    var lastTransaction: UInt64 = 0
-    /// Queues whose highest delivered sequence must be noted in the journal.
-    @exclusivity(unchecked) var deliveredQueues: [ClassicQueue] = []
-    /// Records of messages whose bodies lie in chunks in the journal, by body id.
-    var chunkedBodies: [UInt64: RecordPosition] = [:]
-    var lastBody: UInt64 = 0
-    /// Chunks that are being read back, and the callbacks that wait for each.
-    var chunkWaiters: [JournalLocation: [(Node) -> Void]] = [:]
     /// Channels whose publishes wait for the disk, by the publisher number in `MessageRecord`.
     var publishers: [UInt64: ChannelReference] = [:]
     var lastPublisher: UInt64 = 0
-    /// Memory for messages is short: messages that are on disk leave it.
-    @exclusivity(unchecked) var isCooling = false
-    var hasMoreToCool = false
-    var coolingPlace = 0
-    var upkeep = MemoryUpkeep()
-    var isFlushDue = false
-    var isWatchingFlush = false
     var isShuttingDown = false
-    var onWritten: (() -> Void)?
-    /// Segments to give up once the journal is durable up to a position.
-    var reclaiming: (last: UInt64, at: JournalPosition)?
-    /// The whole durable topology is written in the segments from this one on.
-    var topologyFloor: UInt64 = 0
-    /// Bytes that writing it again took the last time.
-    var topologyBytes = 0
-    var topologyRewrite: TopologyRewrite?
-    /// The journal's position behind the last topology record.
-    var topologyWritten = JournalPosition.zero
-    /// The disk failure after which nothing can be stored any more.
-    public internal(set) var storageFailure: StorageError?
     /// Called once when the disk fails: the node is of no use afterwards.
     public var onStorageFailure: ((StorageError) -> Void)?
 
@@ -109,8 +61,6 @@ public final class Node {
     let rollForward = RollForward()
     /// Raft groups found in the journal that the node has not joined yet.
     var storedGroups = StoredGroups()
-    /// The last segment at a start that found damage; nil once all segments up to it are removed.
-    var damagedThrough: UInt64?
     /// The node's membership in its cluster; nil for a single node.
     private(set) var cluster: ClusterMember?
     /// Whether a mirror is so far behind that publishers must wait.
@@ -170,8 +120,9 @@ public final class Node {
         startedAt = now
         recorder = configuration.cluster?.recorder
         lastMemoryCheck = now
-        journal = Journal(storage: configuration.storage, segmentLimit: configuration.segmentBytes)
+        store = MessageStore(configuration)
         random = SplitMix64(seed: configuration.seed)
+        store.attach(to: self)
         virtualHosts["/"] = VirtualHost(name: "/")
         if let cluster = configuration.cluster { self.cluster = ClusterMember(cluster, node: self) }
     }
@@ -314,7 +265,7 @@ public final class Node {
         // The clients' last acknowledgements may not have gone to their quorum queues yet.
         advanceGroups()
         // Hands the last records to the storage; if a batch is being written, they follow it.
-        flushJournal()
+        store.flush()
         // Other nodes must get the last acknowledgements too, for their queues and their mirrors.
         cluster?.sendLast()
     }
@@ -335,8 +286,8 @@ public final class Node {
         carryOutTasks()
         deliver()
         dropOverLength()
-        coolSome()
-        flushJournal()
+        let hasMoreToCool = store.coolSome()
+        store.flush()
         let flushing = dirty
         dirty.removeAll(keepingCapacity: true)
         for connection in flushing { flush(connection) }
@@ -349,6 +300,9 @@ public final class Node {
                 || cluster?.mirrors.isBusy == true || queueCensus.isRunning,
             nextDeadline: earliestDeadline)
     }
+
+    /// Asks for a tick after an event outside of one.
+    func wakeUnlessTicking() { if !isTicking { wake?() } }
 
     /// Hands the clients' commands to the quorum queues, and does the work of the Raft groups.
     private func advanceGroups() {

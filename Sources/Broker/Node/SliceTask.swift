@@ -37,12 +37,12 @@ final class Remains {
     func releaseSome(in node: Node) -> Bool {
         var budget = Limits.sliceEntries
         while budget > 0, !remains.ready.isEmpty {
-            node.forget(remains.ready.first)
+            node.store.forget(remains.ready.first)
             remains.ready.removeFirst()
             budget -= 1
         }
         while budget > 0, let entry = remains.returned.popFirst() {
-            node.forget(entry)
+            node.store.forget(entry)
             budget -= 1
         }
         return remains.count == 0

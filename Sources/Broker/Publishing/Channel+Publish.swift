@@ -56,11 +56,11 @@ extension Channel {
             let queues = route.queues(for: content.payload)
             var record: RecordPosition?
             if !queues.isEmpty || isMandatory {
-                let fresh = node.segments.allocate(
+                let fresh = node.store.memory.allocate(
                     MessageRecord.byteCount(
                         key: key.count, header: content.payload.count, body: body.count, isChunked: false))
                 let target = MessageRecord.begin(
-                    node.segments.bytes(of: fresh), key: key, header: content.payload,
+                    node.store.memory.bytes(of: fresh), key: key, header: content.payload,
                     bodyBytes: body.count, isChunked: false)
                 if let start = body.baseAddress { target.copyMemory(from: start, byteCount: body.count) }
                 record = fresh
@@ -268,6 +268,13 @@ extension Channel {
             confirms.settle(number, through: number, refused: true)
             noteConfirms()
         }
+    }
+
+    /// One of the events that each of these publishes waits for has happened. With `isRefused` they get a `basic.nack`.
+    func settleConfirms(_ first: UInt64, through last: UInt64, isRefused: Bool = false) {
+        guard phase == .open else { return }
+        confirms.settle(first, through: last, refused: isRefused)
+        noteConfirms()
     }
 
     @inline(__always)

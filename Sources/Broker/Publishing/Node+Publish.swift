@@ -38,7 +38,7 @@ extension Node {
                 dieRefused(record, by: queue)
             }
             if taking.isEmpty {
-                release(record)
+                store.release(record)
             } else {
                 put(record, into: taking, on: route, deliveryMode, bodyBytes, lifetime)
             }
@@ -53,19 +53,19 @@ extension Node {
         _ lifetime: UInt64?
     ) -> Bool {
         route.exchange.counters.publishOut &+= UInt64(queues.count)
-        if queues.count > 1 { segments.retain(record, by: UInt32(queues.count - 1)) }
+        if queues.count > 1 { store.memory.retain(record, by: UInt32(queues.count - 1)) }
         let flags = deliveryMode == 2 ? QueueEntry.persistent : 0
         let size = UInt32(clamping: bodyBytes)
         let expiry = lifetime.map { now.advanced(milliseconds: $0).nanoseconds } ?? QueueEntry.never
         var mustBeDurable = false
-        guard flags == 0 || !journal.keepsBytes else {
+        guard flags == 0 || !store.journal.keepsBytes else {
             return putDurably(record, into: queues, size, expiry)
         }
         for queue in queues {
             queue.enqueue(record, bodyBytes: size, flags: flags, expiry: expiry)
             if flags != 0, queue.isDurable { mustBeDurable = true }
         }
-        if mustBeDurable { journal.pass(byteCount: bodyBytes) }
+        if mustBeDurable { store.pass(byteCount: bodyBytes) }
         return mustBeDurable
     }
 
@@ -74,8 +74,8 @@ extension Node {
         _ record: RecordPosition, into queues: [ClassicQueue], _ bodyBytes: UInt32, _ expiry: UInt64
     ) -> Bool {
         var durable = 0
-        var journaled = QueueEntry.flags(journaledIn: journal.openSegment())
-        if MessageRecord.isChunked(segments.bytes(of: record)) { journaled |= QueueEntry.chunked }
+        var journaled = QueueEntry.flags(journaledIn: store.openSegment())
+        if MessageRecord.isChunked(store.memory.bytes(of: record)) { journaled |= QueueEntry.chunked }
         for queue in queues {
             let isDurable = queue.isDurable
             if isDurable { durable += 1 }
@@ -84,7 +84,7 @@ extension Node {
                 flags: isDurable ? journaled : QueueEntry.persistent, expiry: expiry)
         }
         guard durable > 0 else { return false }
-        journal(
+        store.journal(
             record, in: queues, durable: durable, expiry: expiry,
             hasOwnExpiries: queues.contains { $0.limits.messageTTL != nil })
         return true
@@ -100,7 +100,7 @@ extension Node {
         guard queues.count == publish.queues.count || !queues.isEmpty else {
             counters.publish &+= 1
             publish.route.exchange.counters.publishIn &+= 1
-            if let record = publish.record { release(record) }
+            if let record = publish.record { store.release(record) }
             return
         }
         // Quorum queues on this node hand over their dead letters in commits without a channel.
@@ -127,12 +127,12 @@ extension Node {
         guard isMandatory, let publisher, let record else {
             counters.dropUnroutable &+= 1
             publisher?.counters.dropUnroutable &+= 1
-            if let record { release(record) }
+            if let record { store.release(record) }
             return
         }
         counters.returnUnroutable &+= 1
         publisher.counters.returnUnroutable &+= 1
         publisher.sendReturn(record)
-        release(record)
+        store.release(record)
     }
 }

@@ -40,21 +40,20 @@ struct PublishAssembly {
         // Checked against `Limits.messageBytes` before.
         bodyBytes = Int(clamping: scan.bodySize)
         deliveryMode = scan.deliveryMode
-        let fresh = node.segments.allocate(
+        let fresh = node.store.memory.allocate(
             MessageRecord.byteCount(key: key.count, header: payload.count, body: bodyBytes, isChunked: isChunked))
         write(fresh, in: node)
         record = fresh
-        let bytes = node.segments.bytes(of: fresh)
+        let bytes = node.store.memory.bytes(of: fresh)
         let shape = MessageRecord.shape(of: bytes)
         self.shape = shape
         guard isChunked else { return }
         // Each chunk is written to the disk while the next one comes.
-        if deliveryMode == 2, node.journal.keepsBytes, let route,
+        if deliveryMode == 2, node.store.journal.keepsBytes, let route,
             // A transaction also journals messages for queues on other nodes.
             route.queues(for: payload).contains(where: { $0.isDurable && ($0.distant == nil || isTransactional) })
         {
-            body = node.newBodyID()
-            node.chunkedBodies[body] = fresh
+            body = node.store.bodies.register(fresh)
         }
         // A body without an id gets one when it is journaled.
         MessageRecord.setBodyID(body, of: bytes, shape)
@@ -65,7 +64,7 @@ struct PublishAssembly {
         key.withUnsafeBytes { key in
             (header ?? []).withUnsafeBytes { header in
                 _ = MessageRecord.begin(
-                    node.segments.bytes(of: record), key: key, header: header, bodyBytes: bodyBytes,
+                    node.store.memory.bytes(of: record), key: key, header: header, bodyBytes: bodyBytes,
                     isChunked: isChunked)
             }
         }
@@ -76,7 +75,7 @@ struct PublishAssembly {
         guard let record, let shape, received + payload.count <= bodyBytes else { return false }
         guard let start = payload.baseAddress else { return true }
         guard isChunked else {
-            (node.segments.bytes(of: record) + shape.bodyOffset + received).copyMemory(
+            (node.store.memory.bytes(of: record) + shape.bodyOffset + received).copyMemory(
                 from: start, byteCount: payload.count)
             received += payload.count
             return true
@@ -86,17 +85,17 @@ struct PublishAssembly {
             let index = received / Limits.chunkBytes
             let offset = received % Limits.chunkBytes
             let size = MessageRecord.chunkBytes(index, of: bodyBytes)
-            var chunk = MessageRecord.chunk(index, of: node.segments.bytes(of: record), shape)
-            let memory = chunk.memory ?? node.segments.allocate(size)
+            var chunk = MessageRecord.chunk(index, of: node.store.memory.bytes(of: record), shape)
+            let memory = chunk.memory ?? node.store.memory.allocate(size)
             chunk.memory = memory
             let count = min(payload.count - taken, size - offset)
-            (node.segments.bytes(of: memory) + offset).copyMemory(from: start + taken, byteCount: count)
+            (node.store.memory.bytes(of: memory) + offset).copyMemory(from: start + taken, byteCount: count)
             taken += count
             received += count
             if offset + count == size, body != 0 {
-                chunk.location = node.journalChunk(memory, index, byteCount: size, of: body)
+                chunk.location = node.store.bodies.journalChunk(memory, index, byteCount: size, of: body)
             }
-            MessageRecord.setChunk(index, to: chunk, of: node.segments.bytes(of: record), shape)
+            MessageRecord.setChunk(index, to: chunk, of: node.store.memory.bytes(of: record), shape)
         }
         return true
     }
@@ -115,6 +114,6 @@ struct PublishAssembly {
 
     /// Frees an incomplete message.
     func abandon(in node: Node) {
-        if let record { node.release(record) }
+        if let record { node.store.release(record) }
     }
 }

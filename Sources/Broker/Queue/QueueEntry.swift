@@ -111,6 +111,9 @@ struct QueueEntry: BitwiseCopyable {
     /// Whether the message survives a restart, so that its end must be journaled.
     @inline(__always)
     var survives: Bool { flags & (Self.journaled | Self.spilled) == Self.journaled }
+    /// Bytes of the body in the message's own record in the journal: chunks are records of their own.
+    @inline(__always)
+    var journaledBodyBytes: Int { isChunked ? 0 : Int(bodyBytes) }
     /// The low 24 bits of the segment's number.
     @inline(__always)
     var segment: UInt32 { flags >> Self.segmentShift }

@@ -174,15 +174,3 @@ enum MessageRecord {
         min(Limits.chunkBytes, bodyBytes - index * Limits.chunkBytes)
     }
 }
-
-extension Node {
-    /// Releases one reference to a message. The last one frees its record and its chunks.
-    @inline(__always)
-    func release(_ record: RecordPosition) {
-        if segments.references(to: record) == 1 {
-            let bytes = UnsafeRawPointer(segments.bytes(of: record))
-            if MessageRecord.isChunked(bytes) { releaseChunks(of: bytes) }
-        }
-        segments.release(record)
-    }
-}

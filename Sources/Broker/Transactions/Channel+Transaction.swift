@@ -27,7 +27,7 @@ extension Channel {
             for queue in publish.queues where queue.distant != nil {
                 slipBytes += OutboxSlip.letterBytes + OutboxSlip.queueBytes
                 guard queue.settings.isQuorum else { continue }
-                let size = MessageRecord.shape(of: node.segments.bytes(of: record)).bodyOffset + publish.bodyBytes
+                let size = node.store.shape(of: record).bodyOffset + publish.bodyBytes
                 let sum = bytes[ObjectIdentifier(queue), default: 0] + size
                 bytes[ObjectIdentifier(queue)] = sum
                 guard sum > Limits.quorumTransactionBytes else { continue }

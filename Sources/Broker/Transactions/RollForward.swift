@@ -91,6 +91,14 @@ final class RollForward {
         return queue
     }
 
+    /// Writes the slips of this tick's dead letters.
+    func postDeadLetters() {
+        guard !deadLettersPosted.isEmpty else { return }
+        let posted = deadLettersPosted
+        deadLettersPosted = []
+        for outbox in posted { outbox.postDeadLetters() }
+    }
+
     // MARK: Recovery
 
     /// Restores the internal queues, and removes their messages from those recovered.
@@ -107,7 +115,7 @@ final class RollForward {
             case (.marks, .queue): continue
             case (.letters, _), (.slips, _): _ = outbox(for: participant, in: node)
             }
-            _ = node.restore(messages, to: node.queue(id: id))
+            _ = node.store.restore(messages, to: node.queue(id: id))
         }
         for outbox in sorted { outbox.restored() }
     }
@@ -159,15 +167,16 @@ extension Node {
     /// Puts bytes into an internal queue as a message, and writes them to the journal.
     func keep(_ bytes: [UInt8], in queue: ClassicQueue, as sequence: UInt64) {
         let nothing = UnsafeRawBufferPointer(start: nil, count: 0)
-        let record = segments.allocate(
+        let record = store.memory.allocate(
             MessageRecord.byteCount(key: 0, header: 0, body: bytes.count, isChunked: false))
         let target = MessageRecord.begin(
-            segments.bytes(of: record), key: nothing, header: nothing, bodyBytes: bytes.count, isChunked: false)
+            store.memory.bytes(of: record), key: nothing, header: nothing, bodyBytes: bytes.count, isChunked: false)
         bytes.withUnsafeBytes { if let start = $0.baseAddress { target.copyMemory(from: start, byteCount: $0.count) } }
         queue.lastSequence = sequence - 1
-        let flags = journal.keepsBytes ? QueueEntry.flags(journaledIn: journal.openSegment()) : QueueEntry.persistent
+        let flags =
+            store.journal.keepsBytes ? QueueEntry.flags(journaledIn: store.openSegment()) : QueueEntry.persistent
         queue.enqueue(
             record, bodyBytes: UInt32(clamping: bytes.count), flags: flags, expiry: QueueEntry.never)
-        if journal.keepsBytes { journal(record, in: [queue], durable: 1, expiry: QueueEntry.never) }
+        if store.journal.keepsBytes { store.journal(record, in: [queue], durable: 1, expiry: QueueEntry.never) }
     }
 }

@@ -34,7 +34,7 @@ struct Transaction {
         publishes.append(publish)
         copies += publish.queues.count
         guard let record = publish.record else { return }
-        let size = MessageRecord.shape(of: node.segments.bytes(of: record)).bodyOffset + publish.bodyBytes
+        let size = node.store.shape(of: record).bodyOffset + publish.bodyBytes
         messageBytes += size
         largestMessage = max(largestMessage, size)
     }
@@ -138,7 +138,7 @@ final class TransactionEnd: CommitWaiter {
             passOver(upTo: inbox.mark, in: node)
             self.inbox = inbox
         }
-        guard isCommit, node.journal.keepsBytes else {
+        guard isCommit, node.store.journal.keepsBytes else {
             guard carryOut(in: node) else { return false }
             awaitMirrors()
             writeRest(in: node)
@@ -147,34 +147,32 @@ final class TransactionEnd: CommitWaiter {
         }
         // Wait for the disk, as a publisher would. A commit that has begun must not wait for mirrors: they may wait for
         // its end.
-        if hasBegun ? node.isJournalBehind : node.isDiskBehind {
-            node.awaitingWritten.append { $0.later(.endTransaction(self)) }
+        if hasBegun ? node.store.isBehind : node.isDiskBehind {
+            node.store.afterWrite { $0.later(.endTransaction(self)) }
             return true
         }
         if !hasBegun {
             hasBegun = true
-            if mayTakeSeveralTicks {
-                node.lastTransaction = max(node.lastTransaction + 1, node.journal.appended.rawValue)
-                number = node.lastTransaction
-                node.openTransactions += 1
-            }
+            if mayTakeSeveralTicks { number = node.store.openCommit() }
         }
         isParked = false
-        node.begin(self, number)
-        let isWhole = carryOut(in: node)
-        if isWhole { writeRest(in: node) }
-        node.pauseTransaction()
+        node.committing = self
+        let isWhole = node.store.inSlice(ofCommit: number) {
+            let isWhole = carryOut(in: node)
+            if isWhole { writeRest(in: node) }
+            return isWhole
+        }
+        node.committing = nil
         guard isWhole else { return isParked }
         if let number {
-            node.journalCommit(number)
-            node.openTransactions -= 1
+            node.store.closeCommit(number)
             for queue in filled { queue.committed(number) }
             filled = []
         }
-        node.journalEnds()
+        node.store.journalEnds()
         awaitMirrors()
         // After a crash the journal has all of the commit or nothing.
-        node.whenDurable(.commit(self))
+        node.store.whenDurable(.commit(self))
         return true
     }
 
@@ -196,7 +194,7 @@ final class TransactionEnd: CommitWaiter {
         let given = transaction
         transaction = Transaction()
         letGo()
-        for publish in given.publishes { if let record = publish.record { node.release(record) } }
+        for publish in given.publishes { if let record = publish.record { node.store.release(record) } }
         guard let channel = openChannel(in: node), case .ending(let expected)? = channel.waiting, expected === self
         else {
             // order-free: an array
@@ -304,7 +302,7 @@ final class TransactionEnd: CommitWaiter {
             if publish.route.isDeadLetter, !publish.queues.isEmpty {
                 moved.append(publish)
             } else if let record = publish.record {
-                node.release(record)
+                node.store.release(record)
             }
         }
         transaction.publishes.replaceSubrange(..<last.publishes, with: moved)
@@ -424,16 +422,16 @@ final class TransactionEnd: CommitWaiter {
     /// Whether the next message to dead-letter is in memory: the commit's records must include the dead letter. If not,
     /// reads the message back; the commit goes on afterwards.
     private func isNextInMemory(in node: Node) -> Bool {
-        guard node.storageFailure == nil else { return false }
+        guard node.store.failure == nil else { return false }
         let delivery = transaction.settlements[nextSettlement].delivery
         let entry = entry(of: delivery, in: node)
         let queue = delivery.queue.takeUnretainedValue()
         // Only the current leader dead-letters a message, and after a change of leaders the journal here may lack it.
         guard !entry.isRelayed, !queue.isForeign(entry) else { return true }
         guard entry.isCold else {
-            return node.hasChunks(of: entry.record) { [self] in $0.later(.endTransaction(self)) }
+            return node.store.bodies.hasChunks(of: entry.record) { [self] in $0.later(.endTransaction(self)) }
         }
-        node.fetch(queue.pieces(of: [entry])) { [self] fetch, node in
+        node.store.fetch(queue.pieces(of: [entry])) { [self] fetch, node in
             // The channel may have ended meanwhile, and compaction may have moved the message.
             let known = self.entry(of: transaction.settlements[nextSettlement].delivery, in: node)
             if known.isCold, known.location == entry.location, let warm = queue.warmed(known, from: fetch, 0) {
@@ -465,7 +463,7 @@ final class TransactionEnd: CommitWaiter {
             } else if isCommit {
                 node.publish(publish, from: channel, in: self)
             } else if let record = publish.record {
-                node.release(record)
+                node.store.release(record)
             }
         }
         while nextSettlement < transaction.settlements.count {

@@ -45,7 +45,7 @@ extension TransactionOutbox {
         for start in stride(from: 0, to: letter.targets.count, by: Limits.relayQueues) {
             let targets = letter.targets[start..<min(start + Limits.relayQueues, letter.targets.count)]
             for target in targets { if let queue = node.queue(id: target) { relay.needs(queue) } }
-            node.segments.retain(entry.record)
+            node.store.memory.retain(entry.record)
             relay.outbox.append(
                 entry.record, bodyBytes: Int(entry.bodyBytes), for: Array(targets), on: channel.number,
                 isDeadLetter: letter.isDeadLetter)
@@ -98,7 +98,7 @@ extension TransactionOutbox {
                     }
                     guard case .letter(let letter, let transaction) = step, let entry = letters.entry(letter.sequence)
                     else { continue }
-                    _ = node.withJournaledBytes(of: entry.record) {
+                    _ = node.store.withJournaledBytes(of: entry.record) {
                         batch.add(
                             QuorumLetter(
                                 transaction: transaction, isPersistent: letter.isPersistent, lifetime: letter.lifetime),
@@ -121,9 +121,11 @@ extension TransactionOutbox {
                 return false
             }
             guard entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes else { continue }
-            let shape = MessageRecord.shape(of: node.segments.bytes(of: entry.record))
+            let shape = node.store.shape(of: entry.record)
             for index in 0..<shape.chunkCount {
-                let memory = node.chunkMemory(index, of: entry.record, shape) { [self] in $0.rollForward.note(self) }
+                let memory = node.store.bodies.chunkMemory(index, of: entry.record, shape) { [self] in
+                    $0.rollForward.note(self)
+                }
                 if memory == nil { isWhole = false }
             }
         }

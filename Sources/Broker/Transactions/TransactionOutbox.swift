@@ -91,7 +91,7 @@ final class TransactionOutbox: CommitWaiter {
     func postDeadLetters() {
         let number = write(deadLetters)
         deadLetters = OutboxSlip()
-        node.whenDurable(.posted(self, number))
+        node.store.whenDurable(.posted(self, number))
     }
 
     private func write(_ slip: OutboxSlip) -> UInt64 {
@@ -122,7 +122,7 @@ final class TransactionOutbox: CommitWaiter {
 
     /// Does a slice of what can be done.
     func proceed() {
-        guard !isFetching, node.isServing, node.storageFailure == nil, !node.isShuttingDown else { return }
+        guard !isFetching, node.isServing, node.store.failure == nil, !node.isShuttingDown else { return }
         if steps.isEmpty, !gather() { return endIfUnused() }
         switch phase {
         case .sending(let next):
@@ -157,7 +157,7 @@ final class TransactionOutbox: CommitWaiter {
                 break
             }
             guard let items = items(of: slip) else {
-                node.storageFailed(StorageError("the record of a transaction makes no sense"))
+                node.store.fail(StorageError("the record of a transaction makes no sense"))
                 return false
             }
             for item in items {
@@ -179,7 +179,7 @@ final class TransactionOutbox: CommitWaiter {
 
     /// The entries of a slip that is in memory; nil if they make no sense.
     private func items(of slip: QueueEntry) -> [OutboxSlip.Item]? {
-        let found = node.withJournaledBytes(of: slip.record) { bytes -> [OutboxSlip.Item]? in
+        let found = node.store.withJournaledBytes(of: slip.record) { bytes -> [OutboxSlip.Item]? in
             MessageRecord.shape(journaled: bytes).flatMap {
                 OutboxSlip.items(bytes.dropFirst($0.bodyOffset - MessageRecord.memoryBytes))
             }
@@ -193,7 +193,7 @@ final class TransactionOutbox: CommitWaiter {
         let idBytes = letter.targets.count * OutboxSlip.queueBytes
         guard let entry = letters.entry(letter.sequence) else { return idBytes }
         guard !entry.isCold else { return idBytes + Int(entry.bodyBytes) }
-        let headBytes = MessageRecord.shape(of: node.segments.bytes(of: entry.record)).bodyOffset
+        let headBytes = node.store.shape(of: entry.record).bodyOffset
         return idBytes + headBytes + Int(entry.bodyBytes)
     }
 
@@ -208,7 +208,7 @@ final class TransactionOutbox: CommitWaiter {
             bytes += Int(queue.ready[place].bodyBytes)
         }
         isFetching = true
-        node.fetch(queue.pieces(of: asked)) { [self] fetch, node in
+        node.store.fetch(queue.pieces(of: asked)) { [self] fetch, node in
             isFetching = false
             for (index, known) in asked.enumerated() {
                 let isWarm = queue.update(known.sequence) { entry in

@@ -90,7 +90,7 @@ struct RejoiningTests {
         try damage(cluster, 3)
         try cluster.start(3, salvages: true)
         #expect(hasRejoined(cluster, 3))
-        #expect(cluster.run { cluster.members[2].node?.damagedThrough == nil })
+        #expect(cluster.run { cluster.members[2].node?.store.space.damagedThrough == nil })
         let members = [metadataMember(cluster, 3)?.member, cluster.members[2].member("q")?.replica.group.member]
         for _ in 1...2 {
             cluster.crash(3)
@@ -152,7 +152,7 @@ struct RejoiningTests {
             try damage(cluster, number)
             try cluster.start(number, salvages: true)
             #expect(hasRejoined(cluster, number))
-            #expect(cluster.run { cluster.members[number - 1].node?.damagedThrough == nil })
+            #expect(cluster.run { cluster.members[number - 1].node?.store.space.damagedThrough == nil })
         }
         #expect(hasAll(cluster, 20))
         #expect(cluster.drain(try cluster.client(2), "q") == (1...20).map { "m\($0)" })
@@ -181,8 +181,10 @@ struct RejoiningTests {
         let group = try #require(cluster.members[2].member("q")).replica.group
         let behind = RaftEntry(
             index: group.lastPosition.index + 5, term: group.term, kind: .command, payload: RaftPayload([1]))
-        RaftRecord.append(
-            group: group.id, hardState: nil, firstIndex: behind.index, [behind], to: &(try cluster.node(3).journal))
+        try cluster.node(3).store.appendRecords {
+            RaftRecord.append(
+                group: group.id, hardState: nil, firstIndex: behind.index, [behind], to: &$0)
+        }
         cluster.run(50)
         cluster.crash(3)
         try cluster.start(3)

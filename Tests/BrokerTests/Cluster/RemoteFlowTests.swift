@@ -35,7 +35,8 @@ struct RemoteFlowTests {
         #expect(received == body)
         client.send(BasicAck(deliveryTag: 1), 1)
         #expect(cluster.run { queue.unackedCount == 0 })
-        #expect(cluster.run { (1...3).allSatisfy { (try? cluster.node($0).segments.occupiedBytes) ?? 0 < 2 << 20 } })
+        #expect(
+            cluster.run { (1...3).allSatisfy { (try? cluster.node($0).store.memory.occupiedBytes) ?? 0 < 2 << 20 } })
     }
 
     @Test("a client that takes nothing holds up nobody, and bounds what is on its way")
@@ -55,7 +56,7 @@ struct RemoteFlowTests {
         let queue = try cluster.queue("q", on: 1)
         let underWay = Limits.relayWindowBytes + 3 * Limits.outboundBytesPerTick
         #expect(queue.unackedCount < underWay / 20_000 && queue.unackedCount > 10)
-        #expect(try cluster.node(2).segments.occupiedBytes < 2 * underWay)
+        #expect(try cluster.node(2).store.memory.occupiedBytes < 2 * underWay)
         #expect(cluster.ask(quick, BasicConsume(queue: "q")) == "basic.consume-ok")
         #expect(cluster.run { quick.deliveries.count == count - queue.unackedCount + quick.deliveries.count })
         #expect(cluster.run { queue.readyCount == 0 })

@@ -41,7 +41,7 @@ struct MirrorContentsTests {
         func time(every step: UInt64) throws -> Duration {
             // The fastest of several runs: other load on the machine only adds time.
             let times = (0..<3).map { _ in
-                node.segments.retain(record, by: UInt32(numbers.count))
+                node.store.memory.retain(record, by: UInt32(numbers.count))
                 for number in numbers {
                     queue.restoreCopy(
                         QueueEntry(
@@ -66,7 +66,7 @@ struct MirrorContentsTests {
         #expect(cluster.ask(client, QueueDeclare(queue: "m", durable: true)) == "queue.declare-ok")
         cluster.run(50)
         let (node, queue) = (try cluster.node(1), try cluster.queue("m", on: 1))
-        let before = node.segments.liveBytes
+        let before = node.store.memory.liveBytes
         client.publish(1, as: "cold")
         cluster.run(200)
         // The disk does not get the second message: it stays in memory.
@@ -92,7 +92,7 @@ struct MirrorContentsTests {
         cluster.isSyncDue = { true }
         cluster.run(100)
         for number in 1...3 { #expect(try cluster.queue("m", on: number).readyCount == 0) }
-        #expect(node.segments.liveBytes == before)
+        #expect(node.store.memory.liveBytes == before)
     }
 
     @Test("a mirror keeps a backlog on its disk and not in memory, and delivers all of it when it leads")
@@ -129,7 +129,7 @@ struct MirrorContentsTests {
         cluster.run(50)
         for number in 1...3 {
             #expect(try cluster.node(number).virtualHosts["/"]?.queues["m"] == nil)
-            #expect(try cluster.node(number).keptBytes == 0)
+            #expect(try cluster.node(number).store.keptBytes == 0)
         }
     }
 

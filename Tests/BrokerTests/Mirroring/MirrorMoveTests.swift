@@ -237,7 +237,7 @@ struct MirrorMoveTests {
             client.publish(String(repeating: "x", count: 30_000), to: "", key: "other", persistent: true, 1)
             cluster.run(20)
         }
-        try cluster.node(1).compact(always: true)
+        try cluster.node(1).store.space.compact(always: true)
         cluster.run(100)
         for number in 1...2 { cluster.crash(number) }
         try cluster.start(1)

@@ -186,7 +186,7 @@ struct DeadLetterCrashTests {
         before.restore(disk, torn: 0)
         #expect(try bodies(before, "q", at: node.now) == (1...50).map { "\($0)" })
         // Compact the journal while the rejected messages are read back.
-        node.compact(always: true)
+        node.store.space.compact(always: true)
         for _ in 0..<5 { client.settle(disk) }
         let left = queue.dying.count
         #expect(left == 0)
@@ -217,7 +217,9 @@ struct DeadLetterCrashTests {
         node.shutDown(now: node.now)
         if !isWriting { while disk.sync() {} }
         #expect(disk.answerReads())
-        #expect(node.journal.appended > node.journal.written, "the dead letters are records that no tick will write")
+        #expect(
+            node.store.journal.appended > node.store.journal.written,
+            "the dead letters are records that no tick will write")
         var isWritten = false
         node.whenWritten { isWritten = true }
         while disk.sync() {}
@@ -246,7 +248,7 @@ struct DeadLetterCrashTests {
             let crashed = CrashingDisk()
             crashed.restore(disk, torn: 0)
             #expect(try bodies(crashed, "dead", at: node.now).first == body)
-            node.compact(always: true)
+            node.store.space.compact(always: true)
             for _ in 0..<5 { client.settle(disk) }
             let rewritten = CrashingDisk()
             rewritten.restore(disk, torn: 0)
@@ -257,7 +259,7 @@ struct DeadLetterCrashTests {
             client.settle(disk)
             #expect(client.bodies.joined() == body)
             client.settle(disk)
-            #expect(node.chunkedBodies.isEmpty && node.segments.liveBytes == 0)
+            #expect(node.store.bodies.isEmpty && node.store.memory.liveBytes == 0)
             #expect(try disk.afterCrash().start(now: node.now).found.messages == 0)
         }
     }
@@ -290,7 +292,7 @@ struct DeadLetterCrashTests {
             #expect(client.bodies.joined() == body)
         }
         client.settle(disk)
-        #expect(node.chunkedBodies.isEmpty && node.segments.liveBytes == 0)
+        #expect(node.store.bodies.isEmpty && node.store.memory.liveBytes == 0)
     }
 
     @Test(

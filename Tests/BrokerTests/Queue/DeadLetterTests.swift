@@ -160,7 +160,7 @@ struct DeadLetterTests {
         client.tick()
         try reject(held)
         #expect(client.drain("dead", 2) == [])
-        #expect(node.segments.liveBytes == 0)
+        #expect(node.store.memory.liveBytes == 0)
     }
 
     @Test("a header that is no list of deaths, or whose list makes no sense, does not stop anything")
@@ -212,7 +212,7 @@ struct DeadLetterTests {
         client.send(QueueDelete(queue: "gone"), 1)
         client.tick()
         #expect(client.drain("dead", 2) == first + ["other"])
-        #expect(node.segments.liveBytes == 0)
+        #expect(node.store.memory.liveBytes == 0)
     }
 
     @Test(

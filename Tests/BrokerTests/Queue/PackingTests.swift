@@ -33,15 +33,15 @@ struct PackingTests {
             for _ in 0..<6 { client.tick() }
             #expect(
                 client.connection.wantsReading,
-                "round \(round): \(node.segments.occupiedBytes) of \(node.segments.liveBytes)")
+                "round \(round): \(node.store.memory.occupiedBytes) of \(node.store.memory.liveBytes)")
         }
         for round: UInt64 in 100..<140 { client.tick(at: round * 200_000_000) }
-        #expect(node.segments.liveBytes < 2_000_000)
-        #expect(node.segments.occupiedBytes < 8_000_000, "a MiB for each of them otherwise")
+        #expect(node.store.memory.liveBytes < 2_000_000)
+        #expect(node.store.memory.occupiedBytes < 8_000_000, "a MiB for each of them otherwise")
         client.send(BasicRecover(requeue: true), 2)
         client.tick()
         #expect(client.drain("stays", 3) == sent)
         #expect(client.drain("too", 3).count == 40)
-        #expect(node.segments.liveBytes == 0)
+        #expect(node.store.memory.liveBytes == 0)
     }
 }

@@ -70,7 +70,7 @@ struct LongSnapshotTests {
         cluster.members[0].disk.crashAfter = 0
         let body = String(repeating: "x", count: 100_000)
         for _ in 1...90 { client.publish(body, to: "", key: "filler", persistent: true, 1) }
-        let pendingBytes = try cluster.node(1).journal.pendingBytes
+        let pendingBytes = try cluster.node(1).store.journal.pendingBytes
         #expect(pendingBytes > Limits.rewritingPendingBytes)
     }
 

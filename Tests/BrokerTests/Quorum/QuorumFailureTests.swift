@@ -52,7 +52,7 @@ struct QuorumFailureTests {
         cluster.isSyncDue = { false }
         for number in 1...5 { publisher.publish("m\(number)", to: "", key: "q", persistent: true, 1) }
         cluster.run(50)
-        let pendingBytes = { cluster.members.map { $0.node?.journal.pendingBytes } }
+        let pendingBytes = { cluster.members.map { $0.node?.store.journal.pendingBytes } }
         let before = pendingBytes()
         // Longer than a node waits before it sends its commands again.
         cluster.run(1_000)

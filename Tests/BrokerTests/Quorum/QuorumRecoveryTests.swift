@@ -53,8 +53,10 @@ struct QuorumRecoveryTests {
         let queue = try #require(node.virtualHosts["/"]?.queues["q"])
         // The entries before this one are missing.
         let entry = RaftEntry(index: 100, term: 100, kind: .command, payload: RaftPayload())
-        RaftRecord.append(
-            group: QuorumMember.group(of: queue.id), hardState: nil, firstIndex: 100, [entry], to: &node.journal)
+        node.store.appendRecords {
+            RaftRecord.append(
+                group: QuorumMember.group(of: queue.id), hardState: nil, firstIndex: 100, [entry], to: &$0)
+        }
         client.settle(disk)
         let error = #expect(throws: StorageError.self) { try disk.afterCrash().start() }
         #expect(error?.description.hasPrefix("queue 'q' in vhost '/': the log is damaged") == true)

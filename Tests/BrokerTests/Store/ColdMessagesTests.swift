@@ -33,7 +33,7 @@ struct ColdMessagesTests {
         for _ in 0..<10 { client.tick() }
         let queue = try queue("q", of: node)
         #expect(queue.coldReady == 5_000)
-        #expect(node.segments.occupiedBytes <= VolatileSegments.segmentBytes)
+        #expect(node.store.memory.occupiedBytes <= VolatileSegments.segmentBytes)
         client.forgetFrames()
         client.send(BasicConsume(queue: "q", consumerTag: "c", noAck: true), 2)
         client.settle(disk)
@@ -129,7 +129,7 @@ struct ColdMessagesTests {
         client.settle(disk)
         client.tick()
         #expect(disk.byteCount < body.utf8.count + 10_000, "the body is written once for both queues")
-        #expect(node.segments.occupiedBytes <= VolatileSegments.segmentBytes, "no part of it is in memory")
+        #expect(node.store.memory.occupiedBytes <= VolatileSegments.segmentBytes, "no part of it is in memory")
         client.forgetFrames()
         client.send(BasicGet(queue: "q", noAck: true), 2)
         client.settle(disk)
@@ -141,7 +141,7 @@ struct ColdMessagesTests {
         other.send(BasicGet(queue: "r", noAck: true), 1)
         other.settle(found)
         #expect(other.bodies.joined() == body)
-        #expect(again.chunkedBodies.isEmpty && again.keptBytes == 0 && again.segmentUse.total == 0)
+        #expect(again.store.bodies.isEmpty && again.store.keptBytes == 0 && again.store.segmentUse.total == 0)
     }
 
     @Test("a channel that closes while a large body is read back sends the rest of it, and then says why it closes")
@@ -174,11 +174,11 @@ struct ColdMessagesTests {
         client.settle(disk)
         client.publishHalf(of: 700_000, to: "q", 1)
         client.settle(disk)
-        #expect(node.segmentUse.total > 0)
+        #expect(node.store.segmentUse.total > 0)
         #expect(try disk.afterCrash().start().found == RecoverySummary(queues: 1))
         node.sortedConnections[0].transportClosed()
         _ = node.tick(now: node.now)
-        #expect(node.segmentUse.total == 0 && node.keptBytes == 0)
+        #expect(node.store.segmentUse.total == 0 && node.store.keptBytes == 0)
     }
 
     @Test("a large body that began before others, in segments before theirs, is whole after a crash")
@@ -203,7 +203,7 @@ struct ColdMessagesTests {
         let other = try WireClient(again, opening: [1])
         other.send(BasicConsume(queue: "q", consumerTag: "c", noAck: true), 1)
         other.settle(found)
-        #expect(other.bodyBytes == size + 5 && again.segmentUse.total == 0)
+        #expect(other.bodyBytes == size + 5 && again.store.segmentUse.total == 0)
     }
 
     @Test("a body that only half comes, a delivery of a deleted queue and one in an open transaction keep no segment")
@@ -285,7 +285,7 @@ struct ColdMessagesTests {
         #expect(a.map(\.body) == ["shared", "held", large] && a.map(\.isRedelivered) == [true, false, false])
         let b = [get("b"), get("b")]
         #expect(b.map(\.body) == ["shared", large] && b.map(\.isRedelivered) == [true, false])
-        #expect(again.segmentUse.total == 0 && again.keptBytes == 0)
+        #expect(again.store.segmentUse.total == 0 && again.store.keptBytes == 0)
     }
 
     @Test("transient messages leave memory too; they come back in order, and after a start they are nothing")
@@ -304,7 +304,7 @@ struct ColdMessagesTests {
         }
         client.settle(disk)
         #expect(try queue("t", of: node).coldReady == 300 && queue("d", of: node).coldReady == 300)
-        #expect(node.segments.occupiedBytes <= VolatileSegments.segmentBytes)
+        #expect(node.store.memory.occupiedBytes <= VolatileSegments.segmentBytes)
         // Make the node compact the journal around the transient messages.
         for number in 0..<6_000 {
             client.publish("\(number) \(String(repeating: "x", count: 200))", to: "", key: "busy", persistent: true, 1)
@@ -323,7 +323,7 @@ struct ColdMessagesTests {
         }
         client.send(BasicAck(deliveryTag: 0, multiple: true), 2)
         client.settle(disk)
-        #expect(node.segmentUse.total == 0 && node.keptBytes == 0 && node.chunkedBodies.isEmpty)
+        #expect(node.store.segmentUse.total == 0 && node.store.keptBytes == 0 && node.store.bodies.isEmpty)
     }
 
     @Test("transient messages that a client gives back leave memory, too")
@@ -366,7 +366,7 @@ struct ColdMessagesTests {
             client.settle(disk)
             #expect(client.bodies == (1...300).map { "\($0)" })
         }
-        #expect(node.segmentUse.total == 0 && node.keptBytes == 0)
+        #expect(node.store.segmentUse.total == 0 && node.store.keptBytes == 0)
     }
 
     @Test("what was delivered and not settled is redelivered after a crash, what was not is not")

@@ -284,7 +284,7 @@ struct DurabilityTests {
         // The next segment begins, so that the message's one is compacted.
         client.publish("m", to: "", key: "other", persistent: true, 1)
         client.settle(disk)
-        node.compact(always: true)
+        node.store.space.compact(always: true)
         for _ in 0..<5 { client.settle(disk) }
         let (again, found) = try disk.afterCrash().start()
         #expect(found.messages == 21)

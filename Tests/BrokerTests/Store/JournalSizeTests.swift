@@ -123,7 +123,7 @@ struct JournalSizeTests {
             client.publishIgnoringRest([1], to: "q", 1)
             client.tick()
             #expect(client.names == (isShort ? ["connection.blocked"] : []))
-            #expect(node.mayCopy(150_000_000) == !isShort)
+            #expect(node.store.space.mayCopy(150_000_000) == !isShort)
         }
     }
 

@@ -111,14 +111,14 @@ struct LaterCrashTests {
             node.change(.declareQueue(virtualHost: "/", name: "\(number)", settings: settings)) { _ in }
         }
         client.settle(disk)
-        for _ in 0..<100 where node.topologyRewrite == nil {
+        for _ in 0..<100 where !node.store.topology.isRewriting {
             // An emptied segment makes the node write the whole topology again.
             client.publish(String(repeating: "x", count: 2_000), to: "", key: "q", persistent: true, 1)
             client.send(BasicGet(queue: "q", noAck: true), 1)
             client.tick()
             _ = disk.sync()
         }
-        #expect(node.topologyRewrite != nil)
+        #expect(node.store.topology.isRewriting)
         client.send(QueueBind(queue: "q", exchange: "amq.direct", routingKey: "k"), 1)
         client.send(QueueDelete(queue: "q"), 2)
         client.send(QueueDeclare(queue: "q", durable: true), 3)
@@ -154,16 +154,16 @@ struct LaterCrashTests {
         // The queue begins anew and gets the message again, as a mirror does.
         let queue = try #require(node.virtualHosts["/"]?.queues["q"])
         let first = try #require(queue.firstEntry)
-        let old = UnsafeRawPointer(node.segments.bytes(of: first.record))
+        let old = UnsafeRawPointer(node.store.memory.bytes(of: first.record))
         let message = UnsafeRawBufferPointer(
             start: old + MessageRecord.memoryBytes, count: MessageRecord.shape(of: old).journaledBytes - 8)
-        let stored = node.store(mirrored: message)
+        let stored = node.store.allocate(mirrored: message)
         let (record, shape) = try #require(stored)
         for index in 0..<shape.chunkCount {
             let memory = try #require(MessageRecord.chunk(index, of: old, shape).memory)
-            node.segments.retain(memory)
+            node.store.memory.retain(memory)
             MessageRecord.setChunk(
-                index, to: MessageRecord.Chunk(memory: memory), of: node.segments.bytes(of: record), shape)
+                index, to: MessageRecord.Chunk(memory: memory), of: node.store.memory.bytes(of: record), shape)
         }
         queue.beginCopyAnew()
         _ = queue.addCopy(
@@ -175,7 +175,7 @@ struct LaterCrashTests {
         for number in 1...6 {
             client.publish("\(number)", to: "", key: "q", persistent: true, 1)
             client.settle(disk)
-            if number == 1 { node.compact(always: true) }
+            if number == 1 { node.store.space.compact(always: true) }
         }
         #expect(disk.segments[1] == nil, "the first segment is still there")
         let (again, found) = try disk.afterCrash().start()
@@ -199,12 +199,12 @@ struct LaterCrashTests {
         // The next segment begins, so that the message's one is compacted.
         client.send(QueueDeclare(queue: "other", durable: true), 1)
         client.settle(disk)
-        func needed() -> Int { node.segmentUse.count(in: 1) }
+        func needed() -> Int { node.store.segmentUse.count(in: 1) }
         func compact(until isSo: () -> Bool) {
             for _ in 0..<100 where !isSo() { _ = node.tick(now: node.now) }
         }
         #expect(needed() == 5, "three chunks, and the message in two queues")
-        node.compact(always: true)
+        node.store.space.compact(always: true)
         compact { needed() < 5 }
         // The compaction has looked for deliveries already: it misses this one, and writes the message for "taken" alone.
         client.send(BasicGet(queue: "held", noAck: false), 1)
@@ -220,7 +220,7 @@ struct LaterCrashTests {
         #expect(found.messages == 7 && found.unreadable == 0)
         let reader = try WireClient(again, opening: [1])
         #expect(reader.drain("held", 1) == [body])
-        #expect(reader.drain("other", 1).count == 6 && again.segmentUse.total == 0)
+        #expect(reader.drain("other", 1).count == 6 && again.store.segmentUse.total == 0)
     }
 
     @Test("what the disk has not taken yet is not read back when the journal is written anew")
@@ -244,10 +244,10 @@ struct LaterCrashTests {
         for _ in 1...2 { client.send(BasicGet(queue: "q", noAck: true), 1) }
         client.publish("last", to: "", key: "q", persistent: true, 1)
         step()
-        let unread = node.journal.readable.segment + 1
-        #expect(disk.segments[unread] == nil && node.journal.segment > unread)
-        #expect(node.segmentUse.count(in: unread) == 1)
-        node.compact()
+        let unread = node.store.journal.readable.segment + 1
+        #expect(disk.segments[unread] == nil && node.store.journal.segment > unread)
+        #expect(node.store.segmentUse.count(in: unread) == 1)
+        node.store.space.compact()
         for _ in 0..<20 { step() }
         #expect(node.storageFailure == nil)
         client.settle(disk)

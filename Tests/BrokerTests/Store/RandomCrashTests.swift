@@ -143,7 +143,7 @@ private struct RandomWork {
                 Int(String(decoding: $0.suffix(Int(entry.bodyBytes)), as: UTF8.self))
             }
         }
-        let bytes = UnsafeRawPointer(node.segments.bytes(of: entry.record))
+        let bytes = UnsafeRawPointer(node.store.memory.bytes(of: entry.record))
         let shape = MessageRecord.shape(of: bytes)
         let body = UnsafeRawBufferPointer(start: bytes + shape.bodyOffset, count: shape.bodyBytes)
         return Int(String(decoding: body, as: UTF8.self))

@@ -1,4 +1,4 @@
-import Raft
+@testable import Raft
 
 /// A member's storage: durable data, and pending writes that a crash may lose.
 final class Disk {

@@ -13,7 +13,7 @@ extension Simulation {
         for connection in connections { connection.lose() }
         let durable = storage.durableRequest
         ledger.crashed(step: step, durable: durable)
-        let live = node.journal.segmentSizes.map(\.segment)
+        let live = node.store.journal.segmentSizes.map(\.segment)
         // No reference to the crashed node may remain: it would go on writing to the disk.
         let gone = Crashed(node)
         node.wake = nil

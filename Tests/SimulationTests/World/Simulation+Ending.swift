@@ -115,7 +115,7 @@ extension Simulation {
 
     /// Checks that no memory is held once every queue is deleted.
     func checkNothingIsLeft() throws(SimulationFailure) {
-        let segments = node.segments
+        let segments = node.store.memory
         let live = (0..<segments.slotCount).reduce(0) { $0 + segments.segments[$1].live }
         if live != 0 { throw ended("\(live) records are held although there is no queue") }
         let most = (VolatileSegments.sparesKept + 1) * VolatileSegments.segmentBytes

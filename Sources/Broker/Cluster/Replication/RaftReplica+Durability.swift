@@ -4,24 +4,24 @@ internal import Raft
 /// A group's writes and snapshots as records of the node's journal.
 extension RaftReplica {
     func journal(_ write: RaftWrite, _ entries: ArraySlice<RaftEntry>) {
-        // Without a disk there is nothing to read back.
-        if node.journal.keepsBytes {
+        node.store.appendRecords {
             RaftRecord.append(
-                group: write.group, hardState: write.hardState, firstIndex: write.firstIndex, entries, to: &node.journal
+                group: write.group, hardState: write.hardState, firstIndex: write.firstIndex, entries, to: &$0
             )
         }
-        node.whenDurable(.raft(self, .written(ticket: write.ticket)))
+        node.store.whenDurable(.raft(self, .written(ticket: write.ticket)))
     }
 
     /// Writes that this member is a new one.
     func journalBeginning() {
-        guard node.journal.keepsBytes else { return }
-        RaftRecord.appendBeginning(group: group.id, of: group.member, saidOfOthers, to: &node.journal)
+        node.store.appendRecords {
+            RaftRecord.appendBeginning(group: group.id, of: group.member, saidOfOthers, to: &$0)
+        }
     }
 
     /// Writes that there is no member here any more.
     func journalLoss() {
-        if node.journal.keepsBytes { RaftRecord.appendLoss(group: group.id, saidOfOthers, to: &node.journal) }
+        node.store.appendRecords { RaftRecord.appendLoss(group: group.id, saidOfOthers, to: &$0) }
     }
 
     private var saidOfOthers: RaftRecord.WriteFlags { areOthersLost ? .othersLost : [] }
@@ -29,7 +29,7 @@ extension RaftReplica {
     /// The members of the node's other groups have been marked as lost.
     func othersAreTold() {
         areOthersLost = false
-        if node.journal.keepsBytes { RaftRecord.appendTold(to: &node.journal) }
+        node.store.appendRecords { RaftRecord.appendTold(to: &$0) }
     }
 
     /// Something of the group has become durable.
@@ -74,19 +74,19 @@ extension RaftReplica {
     /// ticks. The caller may know that the disk has room for it.
     func writeSnapshot(hasRoom: Bool = false) {
         guard !isSnapshotPending, !isInstalling, writing == nil, !isCarryingOut, !group.needsFlush, output.isEmpty,
-            !hasEnded, isLost || hasRoom || node.mayCopy(neededBytes)
+            !hasEnded, isLost || hasRoom || node.store.space.mayCopy(neededBytes)
         else { return }
-        let floor = node.journal.openSegment()
+        let floor = node.store.openSegment()
         guard !isLost else {
             journalLoss()
             return self.floor = floor
         }
         let index = group.appliedIndex
-        if node.journal.keepsBytes {
+        node.store.appendRecords { journal in
             let rest = (index + 1..<max(group.lastPosition.index, index) + 1).compactMap { group.entry(at: $0) }
             RaftRecord.append(
                 group: group.id, of: group.member.incarnation > 0 ? group.member : nil, saidOfOthers,
-                hardState: group.hardState, firstIndex: index + 1, rest, to: &node.journal)
+                hardState: group.hardState, firstIndex: index + 1, rest, to: &journal)
         }
         guard index > 0, let term = group.term(at: index), let machine else { return self.floor = floor }
         writing = SnapshotWriting(
@@ -105,24 +105,24 @@ extension RaftReplica {
     /// share.
     func continueSnapshot() {
         guard var slice = writing else { return }
-        if slice.end <= node.journal.durable { slice.durable = slice.journaled }
-        let isBehind = node.journal.pendingBytes >= Limits.rewritingPendingBytes
+        if slice.end <= node.store.journal.durable { slice.durable = slice.journaled }
+        let isBehind = node.store.isBusy
         let share = isBehind ? Limits.rewritingPendingBytes / 8 : Limits.rewritingPendingBytes
         guard slice.journaled - slice.durable < share else { return }
         // Leaves one reference to the bytes, so that appending does not copy them.
         writing = nil
         let isWhole = slice.slices(&slice.bytes, max(1, node.configuration.snapshotSliceBytes))
-        if node.journal.keepsBytes {
+        node.store.appendRecords {
             RaftRecord.append(
-                group: group.id, slice.mark, slice.bytes, from: &slice.journaled, isWhole: isWhole, to: &node.journal)
+                group: group.id, slice.mark, slice.bytes, from: &slice.journaled, isWhole: isWhole, to: &$0)
         }
-        slice.end = node.journal.appended
+        slice.end = node.store.journal.appended
         guard isWhole else { return writing = slice }
         machine?.snapshotWritten(slice.bytes)
         group.setApplyingHeld(false)
         floor = slice.floor
         isSnapshotPending = true
-        node.whenDurable(.raft(self, .taken(index: slice.mark.position.index, bytes: slice.bytes)))
+        node.store.whenDurable(.raft(self, .taken(index: slice.mark.position.index, bytes: slice.bytes)))
         wake()
     }
 
@@ -152,14 +152,14 @@ extension RaftReplica {
         arriving += piece.payload.bytes
         guard piece.isLast else { return }
         endWriting()
-        if node.journal.keepsBytes {
+        node.store.appendRecords {
             var journaled = 0
             RaftRecord.append(
-                group: group.id, piece.mark, arriving, from: &journaled, isWhole: true, to: &node.journal)
+                group: group.id, piece.mark, arriving, from: &journaled, isWhole: true, to: &$0)
         }
         // No snapshot of this node may start now: it would replace the leader's in the journal.
         isInstalling = true
-        node.whenDurable(.raft(self, .arrived(piece.mark, bytes: arriving)))
+        node.store.whenDurable(.raft(self, .arrived(piece.mark, bytes: arriving)))
         arriving = []
     }
 
@@ -168,7 +168,7 @@ extension RaftReplica {
             try machine.install(bytes)
         } catch {
             // A node that cannot read the replicated state must stop.
-            return node.storageFailed(StorageError("the leader's snapshot at \(mark.position) cannot be read"))
+            return node.store.fail(StorageError("the leader's snapshot at \(mark.position) cannot be read"))
         }
         isInstalling = false
         snapshots = [(mark.position.index, bytes)]

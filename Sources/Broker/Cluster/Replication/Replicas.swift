@@ -119,14 +119,14 @@ final class Replicas {
         let needed = old.reduce(0) { $0 + $1.neededBytes }
         guard let node = old.first?.node, bytes > needed * Limits.snapshotGain else { return }
         // Small snapshots are written on a nearly full disk too: otherwise it would stay full.
-        var room = needed < node.configuration.segmentBytes / 4 ? Int.max : node.roomForCopies
+        var room = needed < node.configuration.segmentBytes / 4 ? Int.max : node.store.space.roomForCopies
         for replica in old {
             let size = replica.neededBytes
             guard size < room else { continue }
             room -= size
             replica.writeSnapshot(hasRoom: true)
             // The others follow when the disk has caught up: this is called after each write.
-            guard node.journal.pendingBytes < Limits.rewritingPendingBytes else { return }
+            guard !node.store.isBusy else { return }
         }
     }
 }

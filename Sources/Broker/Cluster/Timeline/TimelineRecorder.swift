@@ -74,7 +74,7 @@ public final class TimelineRecorder {
                 watches[place].confirms.add(1, at: node.now)
                 continue
             }
-            let position = node.journal.appended
+            let position = node.store.journal.appended
             // Publishes of one batch are confirmed together.
             if let last = waiting.indices.last, waiting[last].watch == place, waiting[last].position >= position {
                 waiting[last].count += 1
@@ -90,7 +90,7 @@ public final class TimelineRecorder {
         guard !channel.connection.isRelay else { return }
         let node = queue.node
         published(
-            to: [queue], node.journal.appended > node.journal.durable ? .mustBeDurable : .settled, in: node)
+            to: [queue], node.store.journal.appended > node.store.journal.durable ? .mustBeDurable : .settled, in: node)
     }
 
     /// The journal is durable up to a position.

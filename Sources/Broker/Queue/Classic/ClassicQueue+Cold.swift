@@ -12,7 +12,7 @@ extension ClassicQueue {
     @inline(never)
     func prepareHead() -> Bool {
         guard let head = firstEntry else { return true }
-        guard node.storageFailure == nil else { return false }
+        guard node.store.failure == nil else { return false }
         if head.isCold {
             if !isFetching { fetch(from: head.sequence) }
             // The storage may have answered at once.
@@ -46,7 +46,7 @@ extension ClassicQueue {
         guard !entries.isEmpty else { return }
         fetchCount = min(fetchCount * 2, Limits.fetchedMost)
         isFetching = true
-        node.fetch(pieces(of: entries)) { [self] fetch, _ in
+        node.store.fetch(pieces(of: entries)) { [self] fetch, _ in
             isFetching = false
             for (index, entry) in entries.enumerated() { warm(entry, from: fetch, index) }
             fetched()
@@ -76,12 +76,12 @@ extension ClassicQueue {
     func warmed(_ entry: QueueEntry, from fetch: JournalFetch, _ index: Int) -> QueueEntry? {
         do throws(StorageError) {
             guard let warmed = try found(entry, in: fetch, index) else {
-                node.misplaced(entry.location)
+                node.store.fail(misplaced: entry.location)
                 return nil
             }
             return warmed
         } catch {
-            node.storageFailed(error)
+            node.store.fail(error)
             return nil
         }
     }
@@ -96,7 +96,7 @@ extension ClassicQueue {
             guard let publish = PublishRecord(found), publish.names(name), !publish.shape.isChunked else {
                 return nil
             }
-            return node.store(publish, at: entry.location)
+            return node.store.allocate(readBack: publish, at: entry.location)
         }
         return record.map(entry.warmed)
     }
@@ -167,8 +167,8 @@ extension ClassicQueue {
     private func spill(behind kept: UInt64, _ budget: inout Int) {
         _ = replace(after: max(kept, spilledUpTo)) { entry in
             // Let the disk catch up first.
-            guard budget > 0, node.journal.pendingBytes < Limits.rewritingPendingBytes,
-                let spilled = entry.isJournaled ? entry : node.spill(entry, of: self)
+            guard budget > 0, !node.store.isBusy,
+                let spilled = entry.isJournaled ? entry : node.store.spill(entry, of: self)
             else { return nil }
             budget -= 1
             spilledUpTo = entry.sequence
@@ -179,7 +179,8 @@ extension ClassicQueue {
     /// Returns whether no message is left to be cooled.
     private func cool(behind kept: UInt64, _ budget: inout Int) -> Bool {
         replace(after: max(kept, cooledUpTo)) { entry in
-            guard budget > 0, entry.sequence <= spilledUpTo, let cooled = entry.isCold ? entry : node.cooled(entry)
+            guard budget > 0, entry.sequence <= spilledUpTo,
+                let cooled = entry.isCold ? entry : node.store.cooling.cooled(entry)
             else { return nil }
             budget -= 1
             if cooled.isCold, !entry.isCold { coldReady += 1 }

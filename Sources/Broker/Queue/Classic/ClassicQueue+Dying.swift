@@ -15,7 +15,7 @@ extension ClassicQueue {
             isReadingChunks = false
             goOnDying()
         }
-        let isThere = node.hasChunks(of: entry.record, ready: wasReading ? nil : goOn)
+        let isThere = node.store.bodies.hasChunks(of: entry.record, ready: wasReading ? nil : goOn)
         if isThere { isReadingChunks = wasReading }
         return isThere
     }
@@ -23,7 +23,7 @@ extension ClassicQueue {
     /// Whether the first message can be dropped or dead-lettered now. If not, the queue retries later.
     func mayHeadDie() -> Bool {
         guard deadLetters != nil, let head = firstEntry else { return true }
-        guard node.storageFailure == nil else { return false }
+        guard node.store.failure == nil else { return false }
         guard node.mayDeadLetter, isCommitted(head) else {
             waitToDie()
             return false
@@ -58,7 +58,7 @@ extension ClassicQueue {
         let wait =
             deletionWait
             ?? (sequence: lastDead, deadline: node.now.advanced(milliseconds: Limits.deletionMilliseconds))
-        guard isDeadLettering(through: wait.sequence), node.now < wait.deadline, node.storageFailure == nil else {
+        guard isDeadLettering(through: wait.sequence), node.now < wait.deadline, node.store.failure == nil else {
             deletionWait = nil
             return false
         }
@@ -87,7 +87,7 @@ extension ClassicQueue {
     /// Dead-letters the waiting rejected messages, as far as possible.
     func letDie() {
         while let entry = dying.first {
-            guard node.storageFailure == nil else { return }
+            guard node.store.failure == nil else { return }
             guard node.mayDeadLetter, isCommitted(entry) else { return waitToDie() }
             guard !entry.isCold else { return fetchDying() }
             guard isWhole(entry) else { return }
@@ -110,7 +110,7 @@ extension ClassicQueue {
             return true
         }
         isFetchingDying = true
-        node.fetch(pieces(of: asked)) { [self] fetch, _ in
+        node.store.fetch(pieces(of: asked)) { [self] fetch, _ in
             isFetchingDying = false
             guard !isDeleted else { return dropDying() }
             for (index, known) in asked.enumerated() {

@@ -292,7 +292,7 @@ final class ClassicQueue {
     func putBack(_ entry: QueueEntry) {
         // Another node requeues its own deliveries, and a deleted queue takes none: release the message.
         guard !isDeleted, distant == nil, !entry.isRelayed else {
-            return mirroring == nil ? node.drop(entry, of: self) : node.forget(entry)
+            return mirroring == nil ? node.drop(entry, of: self) : node.store.forget(entry)
         }
         returned.insert(entry)
         if let mirrors { mirrors.returned(entry) }

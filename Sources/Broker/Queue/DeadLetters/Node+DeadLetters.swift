@@ -73,8 +73,8 @@ extension Node {
         var awaited: Transaction.Publish?
         if let target = queue.deadLetters, !entry.isCold {
             // Another commit may have settled the body's other copies, and a crash undo that.
-            let hasOtherCommits = openTransactions > (transactionNumber == nil ? 0 : 1)
-            let mayMove = segments.references(to: entry.record) == 1 && !hasOtherCommits
+            let hasOtherCommits = store.openCommits > (store.currentCommit == nil ? 0 : 1)
+            let mayMove = store.memory.references(to: entry.record) == 1 && !hasOtherCommits
             awaited = deadLetter(
                 entry.record, of: queue, to: target, reason, movingChunks: mayMove, isAwaited: queue.mirrors != nil)
         }
@@ -100,7 +100,7 @@ extension Node {
         }
         // A refused dead letter can cause further refusals without end, so deeper ones wait for a later tick.
         guard deadLetters.refused.count < Limits.refusedDeadLetters else { return counters.dropUnroutable &+= 1 }
-        segments.retain(record)
+        store.memory.retain(record)
         deadLetters.refused.append(RefusedMessage(record: record, queue: queue))
         guard !deadLetters.isServingRefused else { return }
         deadLetters.isServingRefused = true
@@ -112,7 +112,7 @@ extension Node {
     /// cause further ones.
     private var mustDeadLetter: Bool {
         committing != nil
-            || deadLetters.depth > 0 && deadLetters.messages > -Limits.deadLettersPerTick && !isJournalBehind
+            || deadLetters.depth > 0 && deadLetters.messages > -Limits.deadLettersPerTick && !store.isBehind
     }
 
     private func dieRefused() -> Bool {
@@ -121,14 +121,14 @@ extension Node {
         while mayDeadLetter || extra > 0, let next = deadLetters.refused.first {
             extra -= 1
             // If another queue has the message too, its chunks may have left memory meanwhile.
-            let isThere = hasChunks(of: next.record, ready: isShuttingDown ? nil : { _ in })
+            let isThere = store.bodies.hasChunks(of: next.record, ready: isShuttingDown ? nil : { _ in })
             guard isThere || isShuttingDown else { return false }
             deadLetters.refused.removeFirst()
             if isThere, let target = next.queue.deadLetters {
                 _ = deadLetter(
                     next.record, of: next.queue, to: target, .maxLength, movingChunks: false, isAwaited: false)
             }
-            release(next.record)
+            store.release(next.record)
         }
         deadLetters.isServingRefused = !deadLetters.refused.isEmpty
         return !deadLetters.isServingRefused
@@ -142,17 +142,21 @@ extension Node {
         _ record: RecordPosition, of queue: ClassicQueue, to target: DeadLetterTarget, _ reason: DeathReason,
         movingChunks: Bool, isAwaited: Bool
     ) -> Transaction.Publish? {
-        let bytes = segments.bytes(of: record)
+        let bytes = store.memory.bytes(of: record)
         let shape = MessageRecord.shape(of: bytes)
         guard let letter = letter(UnsafeRawPointer(bytes), shape, of: queue, to: target, reason) else { return nil }
         let fresh = allocate(letter, bodyBytes: shape.bodyBytes)
         if shape.isChunked {
-            if movingChunks { moveChunks(from: record, to: fresh) } else { shareChunks(of: record, with: fresh) }
+            if movingChunks {
+                store.bodies.moveChunks(from: record, to: fresh)
+            } else {
+                store.bodies.shareChunks(of: record, with: fresh)
+            }
         } else {
             // A journal of format 1 has large bodies in one piece too.
-            storeBody(UnsafeRawBufferPointer(start: bytes + shape.bodyOffset, count: shape.bodyBytes), in: fresh)
+            store.storeBody(UnsafeRawBufferPointer(start: bytes + shape.bodyOffset, count: shape.bodyBytes), in: fresh)
         }
-        if isAwaited { segments.retain(fresh) }
+        if isAwaited { store.memory.retain(fresh) }
         post(fresh, letter, bodyBytes: shape.bodyBytes)
         return isAwaited ? letter.publish(fresh, bodyBytes: shape.bodyBytes) : nil
     }
@@ -167,7 +171,7 @@ extension Node {
         let start = base - MessageRecord.memoryBytes
         guard let letter = letter(start, shape, of: queue, to: target, reason) else { return nil }
         let fresh = allocate(letter, bodyBytes: shape.bodyBytes)
-        storeBody(UnsafeRawBufferPointer(start: start + shape.bodyOffset, count: shape.bodyBytes), in: fresh)
+        store.storeBody(UnsafeRawBufferPointer(start: start + shape.bodyOffset, count: shape.bodyBytes), in: fresh)
         return letter.publish(fresh, bodyBytes: shape.bodyBytes)
     }
 
@@ -230,13 +234,14 @@ extension Node {
 
     private func allocate(_ letter: Letter, bodyBytes: Int) -> RecordPosition {
         let isChunked = bodyBytes > Limits.chunkBytes
-        let record = segments.allocate(
+        let record = store.memory.allocate(
             MessageRecord.byteCount(
                 key: letter.key.count, header: letter.header.bytes.count, body: bodyBytes, isChunked: isChunked))
         letter.key.withUnsafeBytes { key in
             letter.header.bytes.withUnsafeBytes { header in
                 _ = MessageRecord.begin(
-                    segments.bytes(of: record), key: key, header: header, bodyBytes: bodyBytes, isChunked: isChunked)
+                    store.memory.bytes(of: record), key: key, header: header, bodyBytes: bodyBytes, isChunked: isChunked
+                )
             }
         }
         return record
@@ -262,33 +267,4 @@ extension Node {
         }
     }
 
-    // MARK: Large bodies
-
-    /// Moves a body's chunks to another record instead of copying them. Nothing else may use the old record.
-    func moveChunks(from old: RecordPosition, to new: RecordPosition) {
-        let (source, target) = (segments.bytes(of: old), segments.bytes(of: new))
-        let (from, to) = (MessageRecord.shape(of: source), MessageRecord.shape(of: target))
-        guard from.isChunked, from.chunkCount == to.chunkCount else { return }
-        let id = MessageRecord.bodyID(of: source, from)
-        MessageRecord.setBodyID(id, of: target, to)
-        MessageRecord.setBodyID(0, of: source, from)
-        if id != 0 { chunkedBodies[id] = new }
-        for index in 0..<from.chunkCount {
-            MessageRecord.setChunk(index, to: MessageRecord.chunk(index, of: source, from), of: target, to)
-            MessageRecord.setChunk(index, to: MessageRecord.Chunk(), of: source, from)
-        }
-    }
-
-    /// Shares a body's chunks with another record, because others still use the old one. All chunks must be in memory.
-    /// The journal gets a second copy.
-    private func shareChunks(of old: RecordPosition, with new: RecordPosition) {
-        let (source, target) = (segments.bytes(of: old), segments.bytes(of: new))
-        let (from, to) = (MessageRecord.shape(of: source), MessageRecord.shape(of: target))
-        MessageRecord.setBodyID(0, of: target, to)
-        for index in 0..<from.chunkCount {
-            let memory = MessageRecord.chunk(index, of: source, from).memory
-            if let memory { segments.retain(memory) }
-            MessageRecord.setChunk(index, to: MessageRecord.Chunk(memory: memory), of: target, to)
-        }
-    }
 }

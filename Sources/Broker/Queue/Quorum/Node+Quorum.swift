@@ -58,7 +58,8 @@ extension Node {
     ) throws(GroupUnreadable) -> QuorumMember {
         let member = try QuorumMember(
             queue: queue.queue.id, member: member, beginning: beginning, stored: stored,
-            floor: stored.isEmpty ? journal.segment : topologyFloor, limits: queue.settings.firstLimits, node: self)
+            floor: stored.isEmpty ? store.journal.segment : store.topology.floor, limits: queue.settings.firstLimits,
+            node: self)
         quorum.add(member)
         return member
     }
@@ -81,7 +82,7 @@ extension Node {
     }
 
     private func unreadable(_ queue: QuorumQueue, _ reason: String) {
-        storageFailed(
+        store.fail(
             StorageError(
                 "queue '\(queue.queue.name)' in vhost '\(queue.queue.virtualHost.name)': \(reason). Restore the directory from "
                     + "a copy"))

@@ -37,7 +37,7 @@ final class QuorumFetch {
                     case .requeue, .rejectRequeue: nil
                     }
                 if let how { queue.settle(entry.subscription, entry.sequence, how) }
-                node.release(entry.record)
+                node.store.release(entry.record)
                 begin(in: node, completed)
             // Messages that have been taken are gone from the queue: without this answer they would be lost.
             case .failed(let exception) where messages.isEmpty:

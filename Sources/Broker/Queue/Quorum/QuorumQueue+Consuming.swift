@@ -268,7 +268,7 @@ extension QuorumQueue {
     private func entry(
         _ sequence: UInt64, _ count: UInt32, _ message: UnsafeRawBufferPointer, _ consumer: UInt64
     ) -> QueueEntry? {
-        guard let (record, bodyBytes) = node.store(delivered: message, count: count) else { return nil }
+        guard let (record, bodyBytes) = node.store.allocate(delivered: message, count: count) else { return nil }
         return QueueEntry(
             sequence: sequence, subscription: consumer, record: record, bodyBytes: UInt32(clamping: bodyBytes),
             flags: count > 0 ? QueueEntry.redelivered : 0)

@@ -354,7 +354,7 @@ final class QuorumQueue: DistantQueue {
     func publish(_ message: DistantMessage, to queues: [ClassicQueue], from channel: Channel?, number: UInt64?) -> Bool
     {
         guard !isDeleted else { return false }
-        let taken = node.withJournaledBytes(of: message.record) { bytes in
+        let taken = node.store.withJournaledBytes(of: message.record) { bytes in
             self.command { $0.enqueue(bytes, isPersistent: message.deliveryMode == 2, lifetime: message.lifetime) }
         }
         guard let command = taken else { return false }

@@ -225,7 +225,7 @@ extension Relay {
             if let question = channel.question { answer(channel, .got(entry, question.queue)) }
         default:
             // The home requeues the message when the channel closes.
-            node.release(record)
+            node.store.release(record)
         }
     }
 }

@@ -140,7 +140,7 @@ final class Relay {
         let gone = deliveries.filter { $0.channel === channel }
         guard !gone.isEmpty else { return }
         deliveries.removeAll { $0.channel === channel }
-        for delivery in gone { node.release(delivery.entry.record) }
+        for delivery in gone { node.store.release(delivery.entry.record) }
         // The home needs room to finish, even if no client is left.
         if !isOver, deliveries.isEmpty { resume() }
     }
@@ -375,7 +375,7 @@ final class Relay {
 
     /// Requeues a delivery that the client has not seen.
     func giveBack(_ entry: QueueEntry, on channel: RelayChannel, isAutomaticAck: Bool) {
-        node.release(entry.record)
+        node.store.release(entry.record)
         guard !channel.isClosing, !isAutomaticAck else { return }
         send(BasicReject(deliveryTag: entry.sequence, requeue: true), on: channel)
         noteUse(of: channel)

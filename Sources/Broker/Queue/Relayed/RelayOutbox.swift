@@ -90,10 +90,10 @@ struct RelayOutbox: ~Copyable {
         case .content(var content):
             let isDone = stage(&content, in: node, ready: ready)
             if isDone {
-                let shape = MessageRecord.shape(of: node.segments.bytes(of: content.record))
+                let shape = node.store.shape(of: content.record)
                 contentBytes -= shape.bodyBytes + Self.overhead
                 idBytes -= content.idBytes
-                node.release(content.record)
+                node.store.release(content.record)
                 items.removeFirst()
             } else {
                 items[0] = .content(content)
@@ -105,7 +105,7 @@ struct RelayOutbox: ~Copyable {
 
     /// Stages the next frames of a content; returns whether they were the last.
     private mutating func stage(_ content: inout Content, in node: Node, ready: @escaping () -> Void) -> Bool {
-        let bytes = UnsafeRawPointer(node.segments.bytes(of: content.record))
+        let bytes = UnsafeRawPointer(node.store.memory.bytes(of: content.record))
         let shape = MessageRecord.shape(of: bytes)
         if !content.hasBegun {
             content.hasBegun = true
@@ -126,12 +126,13 @@ struct RelayOutbox: ~Copyable {
         if shape.isChunked {
             let offset = content.sent % Limits.chunkBytes
             let index = content.sent / Limits.chunkBytes
-            guard let chunk = node.chunkMemory(index, of: content.record, shape, ready: { _ in ready() }) else {
+            guard let chunk = node.store.bodies.chunkMemory(index, of: content.record, shape, ready: { _ in ready() })
+            else {
                 isFetching = true
                 return false
             }
             count = min(count, Limits.chunkBytes - offset)
-            source = UnsafeRawPointer(node.segments.bytes(of: chunk)) + offset
+            source = UnsafeRawPointer(node.store.memory.bytes(of: chunk)) + offset
         } else {
             source = bytes + shape.bodyOffset + content.sent
         }
@@ -152,7 +153,7 @@ struct RelayOutbox: ~Copyable {
         var contents = 0
         while let item = items.popFirst() {
             if case .content(let content) = item {
-                node.release(content.record)
+                node.store.release(content.record)
                 contents += 1
             }
         }

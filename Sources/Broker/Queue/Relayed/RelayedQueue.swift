@@ -66,7 +66,7 @@ final class RelayedQueue: DistantQueue {
                 if !watched.isEmpty { inner.watch(number, to: watched) }
             }
         }
-        node.segments.retain(message.record)
+        node.store.memory.retain(message.record)
         relay.outbox.append(
             // order-free: an array
             message.record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: inner.number)
@@ -81,7 +81,7 @@ final class RelayedQueue: DistantQueue {
         let inner = relay.channelForPublishing()
         // order-free: an array
         for queue in queues { relay.needs(queue) }
-        node.segments.retain(message.record)
+        node.store.memory.retain(message.record)
         // order-free: an array
         relay.outbox.append(message.record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: inner.number)
         relay.noteSending()

@@ -102,7 +102,7 @@ final class Relays {
             return
         }
         guard ends[number] == nil, let client = RelayClient(frame.payload) else { throw .malformed }
-        guard ends.count < Limits.relaysMax, node.isServing, node.storageFailure == nil, !node.isShuttingDown,
+        guard ends.count < Limits.relaysMax, node.isServing, node.store.failure == nil, !node.isShuttingDown,
             member.isUp(peer),
             // A relay for a node's transactions names queues of all virtual hosts.
             let host = client.virtualHost.isEmpty ? node.defaultVirtualHost : node.virtualHosts[client.virtualHost]

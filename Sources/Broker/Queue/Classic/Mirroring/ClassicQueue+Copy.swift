@@ -9,18 +9,16 @@ extension ClassicQueue {
     ) -> Bool {
         lastSequence = max(lastSequence, message.sequence)
         guard returned.entry(message.sequence) == nil else {
-            node.release(record)
+            node.store.release(record)
             return false
         }
-        let expiry =
-            message.wallExpiry == QueueEntry.never
-            ? message.wallExpiry : message.wallExpiry - min(message.wallExpiry, node.configuration.clockOffset)
+        let expiry = node.store.expiry(ofWall: message.wallExpiry)
         let isPersistent = UInt32(message.flags) & QueueEntry.persistent != 0
         var flags = UInt32(message.flags) & (QueueEntry.persistent | QueueEntry.redelivered)
         let isKept = isPersistent && isDurable
         if isKept {
             let name = MessageName(queue: id, sequence: message.sequence)
-            flags |= node.journal(mirrored: record, shape, as: name, wallExpiry: message.wallExpiry)
+            flags |= node.store.journal(mirrored: record, as: name, wallExpiry: message.wallExpiry)
         }
         let entry = QueueEntry(
             sequence: message.sequence, record: record, bodyBytes: UInt32(clamping: shape.bodyBytes), flags: flags,
@@ -68,9 +66,8 @@ extension ClassicQueue {
     /// be written again.
     func beginCopyAnew() {
         discardCopy()
-        guard node.journal.keepsBytes, isDurable else { return }
-        let target = node.journal.append(kind: RecordKind.begunAnew.rawValue, byteCount: 8)
-        target.storeBytes(of: id.littleEndian, as: UInt64.self)
+        guard node.store.journal.keepsBytes, isDurable else { return }
+        node.store.journalNewBeginning(of: self)
         deliveredUpTo = 0
     }
 
@@ -84,9 +81,7 @@ extension ClassicQueue {
     func noteDeliveredElsewhere(upTo sequence: UInt64) {
         guard sequence > deliveredUpTo else { return }
         deliveredUpTo = sequence
-        guard isDurable, !isDeliveryNoted else { return }
-        isDeliveryNoted = true
-        node.deliveredQueues.append(self)
+        if isDurable { node.store.noteDeliveries(of: self) }
     }
 }
 
@@ -117,54 +112,5 @@ extension [ClosedRange<UInt64>] {
             if start <= range.upperBound { result.append(start...range.upperBound) }
         }
         return result
-    }
-}
-
-extension Node {
-    /// Puts a message from the leader into memory, without the chunks of a large body. Nil if the bytes are malformed.
-    func store(mirrored message: UnsafeRawBufferPointer) -> (RecordPosition, MessageRecord.Shape)? {
-        guard message.count >= MessageRecord.fixedBytes, let start = message.baseAddress else { return nil }
-        let shape = MessageRecord.shape(of: start - MessageRecord.memoryBytes)
-        guard shape.bodyBytes >= 0, UInt64(shape.bodyBytes) <= Limits.messageBytes,
-            shape.isChunked == (shape.bodyBytes > Limits.chunkBytes),
-            shape.journaledBytes - (shape.isChunked ? 8 : 0) == message.count
-        else { return nil }
-        let record = segments.allocate(
-            MessageRecord.byteCount(
-                key: shape.keyBytes, header: shape.headerBytes, body: shape.bodyBytes, isChunked: shape.isChunked))
-        let bytes = segments.bytes(of: record)
-        MessageRecord.setLocation(.none, of: bytes)
-        MessageRecord.setPublish(0, by: 0, of: bytes)
-        (bytes + MessageRecord.memoryBytes).copyMemory(from: start, byteCount: message.count)
-        if shape.isChunked {
-            MessageRecord.setBodyID(0, of: bytes, shape)
-            for index in 0..<shape.chunkCount {
-                MessageRecord.setChunk(index, to: MessageRecord.Chunk(), of: bytes, shape)
-            }
-        }
-        return (record, shape)
-    }
-
-    /// Writes a message from the leader to the journal; returns the flags for its entry.
-    func journal(
-        mirrored record: RecordPosition, _ shape: MessageRecord.Shape, as name: MessageName, wallExpiry: UInt64
-    ) -> UInt32 {
-        guard journal.keepsBytes else {
-            journal.pass(byteCount: shape.bodyBytes)
-            return 0
-        }
-        let flags = QueueEntry.flags(journaledIn: journal.openSegment()) | (shape.isChunked ? QueueEntry.chunked : 0)
-        if shape.isChunked { journalChunks(of: record, shape) }
-        let bytes = segments.bytes(of: record)
-        let count = shape.journaledBytes
-        let target = journal.append(
-            kind: RecordKind.publish.rawValue, byteCount: 16 + MessageName.byteCount + count)
-        writePublish(target, wallExpiry: wallExpiry, names: 1, messageBytes: count)
-        name.write(target + 16)
-        (target + 16 + MessageName.byteCount).copyMemory(from: bytes + MessageRecord.memoryBytes, byteCount: count)
-        MessageRecord.setLocation(journal.location, of: bytes)
-        segmentUse.add(1, to: journal.segment)
-        keptBytes += Self.keptBytes(shape.isChunked ? 0 : shape.bodyBytes)
-        return flags
     }
 }

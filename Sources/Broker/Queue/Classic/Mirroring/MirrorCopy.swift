@@ -49,7 +49,7 @@ final class MirrorCopy {
 
     /// Drops a message whose chunks have not all arrived.
     func abandon() {
-        if let assembly { node.release(assembly.record) }
+        if let assembly { node.store.release(assembly.record) }
         assembly = nil
     }
 
@@ -133,7 +133,7 @@ final class MirrorCopy {
         guard let message = MirrorOperation.Message(bytes), assembly == nil else { throw .malformed }
         bytes = bytes.dropFirst(MirrorOperation.Message.byteCount)
         guard bytes.count >= message.size,
-            let (record, shape) = node.store(
+            let (record, shape) = node.store.allocate(
                 mirrored: UnsafeRawBufferPointer(rebasing: bytes.prefix(message.size)))
         else { throw .malformed }
         bytes = bytes.dropFirst(message.size)
@@ -148,10 +148,10 @@ final class MirrorCopy {
         guard bytes.count >= count, let start = bytes.baseAddress,
             count == MessageRecord.chunkBytes(assembly.next, of: assembly.shape.bodyBytes)
         else { throw .malformed }
-        let memory = node.segments.allocate(count)
-        node.segments.bytes(of: memory).copyMemory(from: start, byteCount: count)
+        let memory = node.store.memory.allocate(count)
+        node.store.memory.bytes(of: memory).copyMemory(from: start, byteCount: count)
         MessageRecord.setChunk(
-            assembly.next, to: MessageRecord.Chunk(memory: memory), of: node.segments.bytes(of: assembly.record),
+            assembly.next, to: MessageRecord.Chunk(memory: memory), of: node.store.memory.bytes(of: assembly.record),
             assembly.shape)
         bytes = bytes.dropFirst(count)
         assembly.next += 1
@@ -173,7 +173,7 @@ final class MirrorCopy {
         guard hasWritten || awaited > 0 else { return isSafe(done) }
         hasWritten = false
         awaited += 1
-        node.whenDurable(.mirrored(self, session: header.session, operation: done))
+        node.store.whenDurable(.mirrored(self, session: header.session, operation: done))
     }
 
     /// The disk has all that was written up to an operation.

@@ -125,7 +125,7 @@ final class MirrorCopying {
         for entry in entries where !entry.isCold { copy(entry) }
         guard !cold.isEmpty else { return }
         isReading = true
-        node.fetch(queue.pieces(of: cold)) { [self] fetch, _ in
+        node.store.fetch(queue.pieces(of: cold)) { [self] fetch, _ in
             isReading = false
             guard !isOver, !queue.isDeleted else { return }
             var again: [QueueEntry] = []
@@ -141,7 +141,7 @@ final class MirrorCopying {
                     ? queue.warmed(entry, from: fetch, place) : try? queue.found(entry, in: fetch, place)
                 {
                     copy(warm)
-                    node.release(warm.record)
+                    node.store.release(warm.record)
                 } else {
                     isWhole = false
                 }

@@ -29,7 +29,7 @@ extension MirrorLeader {
 
     /// Sends an earlier message to one mirror only.
     func send(_ entry: QueueEntry, to session: MirrorSession) {
-        node.segments.retain(entry.record)
+        node.store.memory.retain(entry.record)
         session.append(lastOperation, content(of: entry), byteCount: Int(entry.bodyBytes))
         noteSending()
     }

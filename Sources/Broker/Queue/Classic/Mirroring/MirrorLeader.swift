@@ -185,7 +185,7 @@ final class MirrorLeader {
 
     private func append(_ entry: QueueEntry) {
         for session in sessions {
-            node.segments.retain(entry.record)
+            node.store.memory.retain(entry.record)
             session.append(lastOperation, content(of: entry), byteCount: Int(entry.bodyBytes))
         }
         noteSending()
@@ -194,7 +194,7 @@ final class MirrorLeader {
     func content(of entry: QueueEntry) -> MirrorSession.Item.Content {
         let flags = UInt8(entry.flags & (QueueEntry.redelivered | QueueEntry.persistent))
         return .message(
-            entry.record, sequence: entry.sequence, wallExpiry: node.wallExpiry(entry.expiry), flags: flags)
+            entry.record, sequence: entry.sequence, wallExpiry: node.store.wallExpiry(entry.expiry), flags: flags)
     }
 
     /// A message has left the queue.
@@ -214,7 +214,7 @@ final class MirrorLeader {
     func deadLettered(_ entry: QueueEntry, as letter: Transaction.Publish) {
         if ended.last == entry.sequence { ended.removeLast() }
         node.committing?.awaitDeath()
-        node.whenDurable(
+        node.store.whenDurable(
             .death(MirroredDeath(of: entry.sequence, in: self, as: letter, commit: node.committing)))
     }
 
@@ -364,14 +364,14 @@ final class MirrorLeader {
     private func copy(_ entries: [QueueEntry], after warm: [QueueEntry] = [], to session: MirrorSession) {
         var warm = warm
         for entry in entries where !entry.isCold {
-            node.segments.retain(entry.record)
+            node.store.memory.retain(entry.record)
             warm.append(entry)
         }
         let cold = entries.filter(\.isCold)
         guard !cold.isEmpty else { return stream(warm, to: session) }
         // Kept alive until the disk has answered: the queue may be deleted before.
         let queue = queue
-        node.fetch(queue.pieces(of: cold)) { [self, warm] fetch, _ in
+        node.store.fetch(queue.pieces(of: cold)) { [self, warm] fetch, _ in
             var warm = warm
             var again: [QueueEntry] = []
             for (place, known) in cold.enumerated() {
@@ -390,7 +390,7 @@ final class MirrorLeader {
 
     private func stream(_ warm: [QueueEntry], to session: MirrorSession) {
         guard session.phase == .fetching, self.session(session.node) === session else {
-            for entry in warm { node.release(entry.record) }
+            for entry in warm { node.store.release(entry.record) }
             return
         }
         session.prepend(warm.map { (content: content(of: $0), byteCount: Int($0.bodyBytes)) }, as: 0)

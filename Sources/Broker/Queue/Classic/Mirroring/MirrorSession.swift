@@ -154,7 +154,7 @@ final class MirrorSession {
             begin(.delivered)
             bytes.appendNumber(sequence)
         case .message(let record, let sequence, let wallExpiry, let flags):
-            let memory = UnsafeRawPointer(node.segments.bytes(of: record))
+            let memory = UnsafeRawPointer(node.store.memory.bytes(of: record))
             let shape = MessageRecord.shape(of: memory)
             if !hasBegunChunked {
                 begin(.message)
@@ -166,20 +166,21 @@ final class MirrorSession {
             }
             guard shape.isChunked else { break }
             // One chunk fills about one frame.
-            guard let chunk = node.chunkMemory(nextChunk, of: record, shape, ready: { _ in ready() }) else {
+            guard let chunk = node.store.bodies.chunkMemory(nextChunk, of: record, shape, ready: { _ in ready() })
+            else {
                 isFetchingChunk = true
                 return false
             }
             begin(.chunk)
             let count = MessageRecord.chunkBytes(nextChunk, of: shape.bodyBytes)
             bytes.appendNumber(UInt32(count))
-            bytes += UnsafeRawBufferPointer(start: node.segments.bytes(of: chunk), count: count)
+            bytes += UnsafeRawBufferPointer(start: node.store.memory.bytes(of: chunk), count: count)
             nextChunk += 1
             guard nextChunk == shape.chunkCount else { return false }
             nextChunk = 0
             hasBegunChunked = false
         }
-        if case .message(let record, _, _, _) = item.content { node.release(record) }
+        if case .message(let record, _, _, _) = item.content { node.store.release(record) }
         return true
     }
 
@@ -189,7 +190,7 @@ final class MirrorSession {
     /// The mirror has gone: nothing more is sent.
     func end(in node: Node) {
         while let item = items.popFirst() {
-            if case .message(let record, _, _, _) = item.content { node.release(record) }
+            if case .message(let record, _, _, _) = item.content { node.store.release(record) }
         }
         waitingBytes = 0
         underWay.removeAll()

@@ -31,7 +31,7 @@ final class MirroredDeath {
         guard isDone else { return publishAgain() }
         next = awaited.popLast()
         if let next { return next.wait(.death(self)) }
-        if let record = letter.record { leader.node.release(record) }
+        if let record = letter.record { leader.node.store.release(record) }
         leader.ended(sequence)
         if let commit { leader.wait(.commit(commit)) }
     }
@@ -49,7 +49,7 @@ final class MirroredDeath {
                 }
                 var again = letter
                 again.queues = [target]
-                if let record = again.record { node.segments.retain(record) }
+                if let record = again.record { node.store.memory.retain(record) }
                 var transaction = Transaction()
                 transaction.publishes = [again]
                 let end = TransactionEnd(committing: transaction) { [self] isWhole in goOn(isDone: isWhole) }

@@ -183,7 +183,7 @@ final class Mirrors {
                 return
             }
             node.isMirrorBehind = false
-            node.goOnWriting()
+            node.store.resumeWriters()
             if !node.isShort { node.resumeReading() }
         } else {
             node.isMirrorBehind = leaders.contains { $0.backlog > Limits.mirrorBacklogBytes }

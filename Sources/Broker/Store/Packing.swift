@@ -3,20 +3,30 @@ internal import Journal
 /// Packs messages to regain memory. Memory is freed in whole segments, so a single remaining message keeps a MiB: a
 /// queue with a few hundred dead letters could fill the memory. When too much is wasted like that, the remaining
 /// messages are copied into common segments.
-extension Node {
+final class Packing {
+    /// Unowned: the store outlives its parts.
+    private unowned(unsafe) let store: MessageStore
+    private var isPacking = false
+    /// Whether the present pass has packed a message.
+    private var hasPacked = false
+    /// Wasted bytes that the last pass could not regain.
+    private var immovable = 0
+
+    init(_ store: MessageStore) { self.store = store }
+
     /// Begins a pass over all ready and unacknowledged messages if more memory is wasted than messages take.
-    func packMessages() {
-        guard !upkeep.isPacking else { return }
-        let live = segments.liveBytes
-        let idle = segments.occupiedBytes - live
-        upkeep.immovable = min(upkeep.immovable, idle)
-        guard idle - upkeep.immovable > max(live, configuration.memoryLimit / Limits.idlePart) else { return }
-        upkeep.isPacking = true
-        upkeep.hasPacked = false
-        var queues = queueList.slots[...]
+    func packIfWorthIt() {
+        guard !isPacking else { return }
+        let live = store.memory.liveBytes
+        let idle = store.memory.occupiedBytes - live
+        immovable = min(immovable, idle)
+        guard idle - immovable > max(live, store.node.configuration.memoryLimit / Limits.idlePart) else { return }
+        isPacking = true
+        hasPacked = false
+        var queues = store.node.queueList.slots[...]
         var place = PackingPlace()
-        later(
-            .control { node in
+        store.node.later(
+            .control { [self] node in
                 var budget = Limits.sliceEntries
                 while let next = queues.first, budget > 0 {
                     budget -= 1
@@ -25,11 +35,11 @@ extension Node {
                     queues.removeFirst()
                 }
                 guard queues.isEmpty else { return false }
-                node.visitUnacked({ node, entry, _, _, _ in node.packed(entry) }) { node in
-                    node.upkeep.isPacking = false
+                node.visitUnacked({ [self] _, entry, _, _, _ in packed(entry) }) { [self] _ in
+                    isPacking = false
                     // If nothing was packed, packing cannot free this memory: later checks ignore it.
-                    let left = node.segments.occupiedBytes - node.segments.liveBytes
-                    node.upkeep.immovable = node.upkeep.hasPacked ? 0 : left
+                    let left = store.memory.occupiedBytes - store.memory.liveBytes
+                    immovable = hasPacked ? 0 : left
                 }
                 return true
             })
@@ -38,10 +48,10 @@ extension Node {
     /// Packs an entry's message and returns the changed entry; nil if the entry stays as it is.
     func packed(_ entry: QueueEntry) -> QueueEntry? {
         guard !entry.isCold else { return nil }
-        let old = segments.bytes(of: entry.record)
-        let isShared = segments.references(to: entry.record) > 1
+        let old = store.memory.bytes(of: entry.record)
+        let isShared = store.memory.references(to: entry.record) > 1
         guard MessageRecord.isChunked(old) else {
-            guard segments.isLone(entry.record) else { return nil }
+            guard store.memory.isLone(entry.record) else { return nil }
             return isShared ? unshared(entry) : entry.warmed(at: pack(entry.record))
         }
         // The chunks of a large body belong to one record, so a record that several queues share stays where it is.
@@ -49,53 +59,39 @@ extension Node {
         let shape = MessageRecord.shape(of: old)
         for index in 0..<shape.chunkCount {
             var chunk = MessageRecord.chunk(index, of: old, shape)
-            guard let memory = chunk.memory, segments.isLone(memory), segments.references(to: memory) == 1 else {
+            guard let memory = chunk.memory, store.memory.isLone(memory), store.memory.references(to: memory) == 1
+            else {
                 continue
             }
             chunk.memory = pack(memory)
             MessageRecord.setChunk(index, to: chunk, of: old, shape)
         }
-        guard segments.isLone(entry.record) else { return nil }
+        guard store.memory.isLone(entry.record) else { return nil }
         let id = MessageRecord.bodyID(of: old, shape)
         let record = pack(entry.record)
-        if id != 0 { chunkedBodies[id] = record }
+        if id != 0 { store.bodies[id] = record }
         return entry.warmed(at: record)
     }
 
     /// The entry with a record of its own: a copy, if other queues have the message too. Nil if that must wait.
     func unshared(_ entry: QueueEntry) -> QueueEntry? {
-        guard segments.references(to: entry.record) > 1 else { return entry }
-        let old = segments.bytes(of: entry.record)
+        guard store.memory.references(to: entry.record) > 1 else { return entry }
+        let old = store.memory.bytes(of: entry.record)
         // While the publisher waits for the disk, an early confirm counts all references to a shared record: it must
         // stay one.
-        guard MessageRecord.publish(of: old).publisher == 0 || MessageRecord.location(of: old) < journal.readable else {
+        guard MessageRecord.publish(of: old).publisher == 0 || MessageRecord.location(of: old) < store.journal.readable
+        else {
             return nil
         }
         let record = pack(entry.record)
-        MessageRecord.setPublish(0, by: 0, of: segments.bytes(of: record))
+        MessageRecord.setPublish(0, by: 0, of: store.memory.bytes(of: record))
         return entry.warmed(at: record)
     }
-}
 
-extension Node {
     private func pack(_ record: RecordPosition) -> RecordPosition {
-        upkeep.hasPacked = true
-        return segments.pack(record)
+        hasPacked = true
+        return store.memory.pack(record)
     }
-}
-
-/// The background passes that free memory.
-struct MemoryUpkeep {
-    /// A pass is moving unacknowledged messages that are on disk out of memory.
-    var isCoolingUnacked = false
-    /// When the last such pass was due, in units of `Limits.coolingWindows` memory checks.
-    var lastCooling: UInt64 = 0
-    /// A pass is packing messages.
-    var isPacking = false
-    /// The pass has packed a message.
-    var hasPacked = false
-    /// Wasted bytes that the last pass could not regain.
-    var immovable = 0
 }
 
 /// How far a pass has come in a queue: the last sequences that it has looked at.
@@ -115,12 +111,12 @@ extension ClassicQueue {
             seen.append(entry.sequence)
             return true
         }
-        for sequence in seen { _ = returned.update(sequence, node.packed) }
+        for sequence in seen { _ = returned.update(sequence, node.store.packing.packed) }
         var index = ready.firstPlace(from: place.ready + 1) { $0.sequence }
         while index < ready.count, budget > 0 {
             budget -= 1
             place.ready = ready[index].sequence
-            if let packed = node.packed(ready[index]) { ready[index] = packed }
+            if let packed = node.store.packing.packed(ready[index]) { ready[index] = packed }
             index += 1
         }
         return budget > 0

@@ -1,48 +1,11 @@
 internal import AMQP
 internal import Journal
 
-/// Copies messages between memory and the log of a quorum queue. In the log each message is in one piece, in the format
-/// of the journal.
-extension Node {
-    /// Calls `body` with a message in one piece, in the format of the journal; nil if a part of a large body is not in
-    /// memory.
-    @inline(__always)
-    func withJournaledBytes<Result>(
-        of record: RecordPosition, _ body: (UnsafeRawBufferPointer) -> Result
-    ) -> Result? {
-        let bytes = UnsafeRawPointer(segments.bytes(of: record))
-        let shape = MessageRecord.shape(of: bytes)
-        guard shape.isChunked else {
-            return body(UnsafeRawBufferPointer(start: bytes + MessageRecord.memoryBytes, count: shape.journaledBytes))
-        }
-        return withGatheredBytes(bytes, shape, body)
-    }
-
-    private func withGatheredBytes<Result>(
-        _ bytes: UnsafeRawPointer, _ shape: MessageRecord.Shape, _ body: (UnsafeRawBufferPointer) -> Result
-    ) -> Result? {
-        let before = shape.bodyOffset
-        var whole = [UInt8](repeating: 0, count: before + shape.bodyBytes)
-        let isWhole = whole.withUnsafeMutableBytes { target -> Bool in
-            guard let start = target.baseAddress else { return false }
-            let end = MessageRecord.begin(
-                start, key: UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: shape.keyBytes),
-                header: UnsafeRawBufferPointer(start: bytes + shape.headerOffset, count: shape.headerBytes),
-                bodyBytes: shape.bodyBytes, isChunked: false)
-            for index in 0..<shape.chunkCount {
-                guard let memory = MessageRecord.chunk(index, of: bytes, shape).memory else { return false }
-                (end + index * Limits.chunkBytes).copyMemory(
-                    from: segments.bytes(of: memory), byteCount: MessageRecord.chunkBytes(index, of: shape.bodyBytes))
-            }
-            return true
-        }
-        guard isWhole else { return nil }
-        return whole.withUnsafeBytes { body(UnsafeRawBufferPointer(rebasing: $0[MessageRecord.memoryBytes...])) }
-    }
-
+extension MessageStore {
     /// Stores a message that a quorum queue has delivered, and adds the header `x-delivery-count`. Nil if the bytes are
     /// malformed. The caller holds one reference.
-    func store(delivered message: UnsafeRawBufferPointer, count: UInt32) -> (record: RecordPosition, bodyBytes: Int)? {
+    func allocate(delivered message: UnsafeRawBufferPointer, count: UInt32) -> (record: RecordPosition, bodyBytes: Int)?
+    {
         guard let shape = MessageRecord.shape(journaled: message), !shape.isChunked, let base = message.baseAddress
         else { return nil }
         let start = base - MessageRecord.memoryBytes
@@ -50,10 +13,10 @@ extension Node {
         let header = UnsafeRawBufferPointer(start: start + shape.headerOffset, count: shape.headerBytes)
         guard let counted = DeliveryCountHeader(header, count) else { return nil }
         let isChunked = shape.bodyBytes > Limits.chunkBytes
-        let record = segments.allocate(
+        let record = memory.allocate(
             MessageRecord.byteCount(
                 key: key.count, header: counted.byteCount, body: shape.bodyBytes, isChunked: isChunked))
-        let target = segments.bytes(of: record)
+        let target = memory.bytes(of: record)
         _ = MessageRecord.begin(
             target, key: key, headerBytes: counted.byteCount, bodyBytes: shape.bodyBytes, isChunked: isChunked
         ) { counted.write(to: $0) }
@@ -61,23 +24,6 @@ extension Node {
         return (record, shape.bodyBytes)
     }
 
-    /// Copies a body from one piece into its record: in one piece too, or in chunks.
-    func storeBody(_ body: UnsafeRawBufferPointer, in record: RecordPosition) {
-        guard let source = body.baseAddress else { return }
-        let target = segments.bytes(of: record)
-        let stored = MessageRecord.shape(of: target)
-        guard stored.isChunked else {
-            return (target + stored.bodyOffset).copyMemory(from: source, byteCount: body.count)
-        }
-        MessageRecord.setBodyID(0, of: target, stored)
-        for index in 0..<stored.chunkCount {
-            let size = MessageRecord.chunkBytes(index, of: body.count)
-            let memory = segments.allocate(size)
-            segments.bytes(of: memory).copyMemory(from: source + index * Limits.chunkBytes, byteCount: size)
-            MessageRecord.setChunk(
-                index, to: MessageRecord.Chunk(memory: memory), of: segments.bytes(of: record), stored)
-        }
-    }
 }
 
 /// A content header's payload with `x-delivery-count` among its headers (RabbitMQ, "Quorum Queues": poison message

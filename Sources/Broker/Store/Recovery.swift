@@ -1,0 +1,362 @@
+internal import AMQP
+public import Journal
+internal import Raft
+
+extension Node {
+    /// Restores the node from its journal: `read` passes on every record in order and returns where the journal ends.
+    /// To be called once, before the first connection. Throws the errors of `read`. Also throws if a quorum queue's log
+    /// is incomplete, or if a declaration cannot be read; with `salvages` the node goes on without the declaration and
+    /// its messages.
+    public func recover(
+        salvages: Bool = false, _ read: ((JournalRecord) -> Void) throws(StorageError) -> RecoveredJournal
+    ) throws(StorageError) -> RecoverySummary {
+        try Recovery(self).run(salvages: salvages, read)
+    }
+}
+
+/// One start of a node: reads the journal, and puts the messages that have not ended back into their queues.
+private final class Recovery {
+    /// A record of a commit that took several slices.
+    private struct Uncommitted {
+        var kind: RecordKind
+        var bytes: [UInt8]
+        var location: JournalLocation
+    }
+
+    private let node: Node
+    private let store: MessageStore
+    /// By the ids of their queues.
+    private var messages: [UInt64: RecoveredMessages] = [:]
+    /// Records of such commits, by the transaction's number, until the `committed` record comes.
+    private var uncommitted: [UInt64: [Uncommitted]] = [:]
+    /// Chunks that no message has named yet, by the body's id and the chunk's index.
+    private var chunks: [UInt64: [UInt64: (location: JournalLocation, byteCount: Int)]] = [:]
+    /// All messages with a body in chunks. They keep their chunks until the whole journal has been read, even if they have
+    /// ended: a compaction may have written a message again for one of its queues, after it had ended in all others.
+    private var chunked: [RecordPosition] = []
+    /// Stored records of Raft groups.
+    private var groups = StoredGroups()
+    /// Changes of the topology that cannot be read.
+    private var unreadableChanges = 0
+    private var summary = RecoverySummary()
+
+    init(_ node: Node) {
+        self.node = node
+        store = node.store
+    }
+
+    func run(
+        salvages: Bool, _ read: ((JournalRecord) -> Void) throws(StorageError) -> RecoveredJournal
+    ) throws(StorageError) -> RecoverySummary {
+        node.storedGroups.isHeld = true
+        let recovered = try read(take)
+        for record in chunked { store.release(record) }
+        guard unreadableChanges == 0 || salvages else {
+            throw StorageError(
+                "\(unreadableChanges) of the journal's declarations cannot be read: another version of Warren wrote "
+                    + "them. Start that one, or start with --salvage to go on without them and their messages.")
+        }
+        store.resume(after: recovered)
+        store.topology.recovered(from: recovered.segments.first?.segment ?? 0)
+        summary.damage = recovered.damage
+        groups.isHeld = true
+        groups.isSalvaged = !recovered.damage.isEmpty
+        node.storedGroups = groups
+        node.rollForward.restore(&messages, in: node)
+        if let cluster = node.cluster { restart(cluster) } else { finish() }
+        // Without this the node would start, and close every connection.
+        if let failure = store.failure { throw failure }
+        if !recovered.damage.isEmpty { store.space.foundDamage(through: recovered.segments.last?.segment) }
+        // A member of a cluster must first know which messages it may keep, before it copies any.
+        if node.cluster == nil || recovered.damage.isEmpty { store.space.reclaimAfterStart() }
+        return summary
+    }
+
+    // MARK: Records
+
+    private func messages(of queue: UInt64) -> RecoveredMessages {
+        if let known = messages[queue] { return known }
+        let fresh = RecoveredMessages()
+        messages[queue] = fresh
+        return fresh
+    }
+
+    private func take(_ record: JournalRecord) {
+        guard let kind = RecordKind(rawValue: record.kind) else {
+            summary.unreadable += 1
+            return
+        }
+        switch kind {
+        case .transactionPublish, .transactionSettle:
+            guard let number = record.payload.number(at: 0) else { return summary.unreadable += 1 }
+            uncommitted[number, default: []].append(
+                Uncommitted(
+                    kind: kind == .transactionPublish ? .publish : .settle, bytes: Array(record.payload.dropFirst(8)),
+                    location: record.location))
+        case .committed:
+            guard let number = record.payload.number(at: 0) else { return summary.unreadable += 1 }
+            for record in uncommitted.removeValue(forKey: number) ?? [] {
+                record.bytes.withUnsafeBytes { take(record.kind, $0, record.location) }
+            }
+        default: take(kind, record.payload, record.location)
+        }
+    }
+
+    private func take(
+        _ kind: RecordKind, _ payload: UnsafeRawBufferPointer, _ location: JournalLocation
+    ) {
+        let isReadable =
+            switch kind {
+            case .publish: takePublish(payload, location)
+            case .settle: takeSettle(payload)
+            case .settleRange: takeRanges(payload)
+            case .topology: node.cluster == nil && takeTopology(payload)
+            case .raftWrite: groups.takeWrite(payload, in: location.segment)
+            case .raftSnapshot: groups.takeSnapshot(payload)
+            case .chunk: takeChunk(payload, location)
+            case .delivered: takeDelivered(payload)
+            case .transient: true
+            case .begunAnew: takeBeginning(payload)
+            case .transactionPublish, .transactionSettle, .committed: false
+            }
+        if !isReadable { summary.unreadable += 1 }
+    }
+
+    /// Restores a message without its body, which is read back when it is needed.
+    private func takePublish(
+        _ payload: UnsafeRawBufferPointer, _ location: JournalLocation
+    ) -> Bool {
+        guard let publish = PublishRecord(payload) else { return false }
+        let size = UInt32(clamping: publish.shape.bodyBytes)
+        var record: RecordPosition?
+        for index in 0..<publish.nameCount {
+            let (name, isDelivered) = publish.name(index)
+            let messages = self.messages(of: name.queue)
+            guard messages.expects(name.sequence) else { continue }
+            let expiry = store.expiry(ofWall: publish.expiry(index))
+            // Journaled messages are persistent. The flag makes mirrors journal them too.
+            let flags = QueueEntry.persistent | (isDelivered ? QueueEntry.redelivered : 0)
+            let entry: QueueEntry
+            if publish.shape.isChunked {
+                if let record { store.memory.retain(record) }
+                guard let kept = record ?? allocate(chunked: publish, at: location) else { return false }
+                record = kept
+                entry = QueueEntry(
+                    sequence: name.sequence, record: kept, bodyBytes: size,
+                    flags: flags | QueueEntry.flags(journaledIn: location.segment) | QueueEntry.chunked, expiry: expiry)
+            } else {
+                entry = QueueEntry(
+                    sequence: name.sequence, cold: location, bodyBytes: size, flags: flags, expiry: expiry)
+            }
+            messages.add(entry)
+            store.keep(bodyBytes: entry.journaledBodyBytes, in: location.segment)
+        }
+        return true
+    }
+
+    /// Puts a message with a body in chunks into memory, without the chunks. Their records lie before the message's, or
+    /// behind it after a compaction. Nil if the message names no body.
+    private func allocate(
+        chunked publish: PublishRecord, at location: JournalLocation
+    ) -> RecordPosition? {
+        let (message, shape) = (publish.message, publish.shape)
+        guard let id = message.number(at: message.count - 8), id != 0 else { return nil }
+        let known = store.bodies[id]
+        if let known, isCopy(publish, of: known) {
+            store.memory.retain(known)
+            return known
+        }
+        let record = store.memory.allocate(
+            MessageRecord.byteCount(
+                key: shape.keyBytes, header: shape.headerBytes, body: shape.bodyBytes, isChunked: true))
+        let bytes = store.memory.bytes(of: record)
+        MessageRecord.setLocation(location, of: bytes)
+        MessageRecord.setPublish(0, by: 0, of: bytes)
+        if let start = message.baseAddress {
+            (bytes + MessageRecord.memoryBytes).copyMemory(from: start, byteCount: message.count)
+        }
+        for index in 0..<shape.chunkCount { MessageRecord.setChunk(index, to: MessageRecord.Chunk(), of: bytes, shape) }
+        store.bodies[id] = record
+        store.memory.retain(record)
+        chunked.append(record)
+        // The message was dead-lettered: the old one, which had the body before, ends in the same batch.
+        if let known { store.bodies.moveChunks(from: known, to: record) }
+        for (index, chunk) in (chunks.removeValue(forKey: id) ?? [:]).sorted(by: { $0.key < $1.key }) {
+            _ = set(chunk.location, byteCount: chunk.byteCount, ofChunk: index, of: record)
+        }
+        return record
+    }
+
+    /// Whether a record is a copy of a message that is known.
+    private func isCopy(_ publish: PublishRecord, of known: RecordPosition) -> Bool {
+        let bytes = UnsafeRawPointer(store.memory.bytes(of: known))
+        let count = MessageRecord.shape(of: bytes).journaledBytes
+        return UnsafeRawBufferPointer(start: bytes + MessageRecord.memoryBytes, count: count)
+            .elementsEqual(publish.message)
+    }
+
+    /// Notes where a chunk lies. A later copy, made by a compaction, replaces an earlier one.
+    private func takeChunk(
+        _ payload: UnsafeRawBufferPointer, _ location: JournalLocation
+    ) -> Bool {
+        guard let id = payload.number(at: 0), let index = payload.number(at: 8), id >> 62 == 0 else {
+            return false
+        }
+        store.bodies.reserve(id)
+        guard let record = store.bodies[id] else {
+            chunks[id, default: [:]][index] = (location, payload.count - 16)
+            return true
+        }
+        return set(location, byteCount: payload.count - 16, ofChunk: index, of: record)
+    }
+
+    private func set(
+        _ location: JournalLocation, byteCount: Int, ofChunk index: UInt64, of record: RecordPosition
+    ) -> Bool {
+        let bytes = store.memory.bytes(of: record)
+        let shape = MessageRecord.shape(of: bytes)
+        guard index < UInt64(shape.chunkCount),
+            byteCount == MessageRecord.chunkBytes(Int(index), of: shape.bodyBytes)
+        else { return false }
+        var chunk = MessageRecord.chunk(Int(index), of: bytes, shape)
+        store.bodies.forgetChunk(chunk, byteCount: byteCount)
+        store.keep(bodyBytes: byteCount, in: location.segment)
+        chunk.location = location
+        MessageRecord.setChunk(Int(index), to: chunk, of: bytes, shape)
+        return true
+    }
+
+    private func takeDelivered(_ payload: UnsafeRawBufferPointer) -> Bool {
+        guard payload.count % MessageName.byteCount == 0 else { return false }
+        for place in stride(from: 0, to: payload.count, by: MessageName.byteCount) {
+            guard let name = payload.name(at: place) else { return false }
+            messages(of: name.queue).delivered(upTo: name.sequence)
+        }
+        return true
+    }
+
+    private func takeSettle(_ payload: UnsafeRawBufferPointer) -> Bool {
+        guard payload.count % MessageName.byteCount == 0 else { return false }
+        for place in stride(from: 0, to: payload.count, by: MessageName.byteCount) {
+            guard let name = payload.name(at: place) else { return false }
+            end(name)
+        }
+        return true
+    }
+
+    private func end(_ name: MessageName) {
+        if let entry = messages(of: name.queue).end(name.sequence) { store.forget(entry) }
+    }
+
+    private func takeRanges(_ payload: UnsafeRawBufferPointer) -> Bool {
+        guard payload.count % 24 == 0 else { return false }
+        for place in stride(from: 0, to: payload.count, by: 24) {
+            guard let queue = payload.number(at: place), let first = payload.number(at: place + 8),
+                let last = payload.number(at: place + 16), first <= last, last >> 62 == 0, queue >> 62 == 0
+            else { return false }
+            // Ends only messages that are known: the range's record was written after theirs.
+            for entry in messages(of: queue).end(first...last) { store.forget(entry) }
+        }
+        return true
+    }
+
+    private func takeBeginning(_ payload: UnsafeRawBufferPointer) -> Bool {
+        guard let queue = payload.number(at: 0), queue >> 62 == 0 else { return false }
+        messages.removeValue(forKey: queue)?.takeRemaining { store.forget($0) }
+        return true
+    }
+
+    private func takeTopology(_ payload: UnsafeRawBufferPointer) -> Bool {
+        guard let (index, change) = try? TopologyRecord.decode(payload), index >> 62 == 0 else {
+            unreadableChanges += 1
+            return false
+        }
+        #if PLANTED_FAULTS
+            if node.plantedFault == .unreadableFirstIndex, index == 0 { unreadableChanges += 1 }
+        #endif
+        let newest = node.topologyIndex
+        _ = node.apply(change, index: index)
+        node.topologyIndex = max(newest, index)
+        return true
+    }
+
+    // MARK: After the last record
+
+    /// Puts the messages into their queues. Messages without a queue are discarded.
+    private func finish() {
+        node.joinQuorumQueues()
+        for (id, messages) in messages.sorted(by: { $0.key < $1.key }) {
+            // New queues must get higher ids than all in the journal.
+            node.topologyIndex = max(node.topologyIndex, id)
+            let (restored, discarded, unreadable) = store.restore(messages, to: node.queue(id: id))
+            summary.messages += restored
+            summary.discarded += discarded
+            summary.unreadable += unreadable
+        }
+        summary.queues = node.queueList.count
+        // The statistics must not count what was restored.
+        node.counters = MessageCounters()
+    }
+
+    /// A member of a cluster restores its messages when its metadata has caught up with the others'. Until then they
+    /// wait and are not in the summary.
+    private func restart(_ cluster: ClusterMember) {
+        cluster.recovered = messages
+        let stored = node.storedGroups.take(RaftRecord.metadata)
+        do throws(GroupUnreadable) {
+            // A vote may be in the damaged part. Without it the member could vote twice in a term (Raft figure 2).
+            if node.storedGroups.isSalvaged { throw GroupUnreadable("a part of it may be gone") }
+            node.storedGroups.isSalvaged = stored.areOthersLost
+            try cluster.metadata.restart(stored)
+        } catch {
+            cluster.metadata.lose(areOthersLost: node.storedGroups.isSalvaged)
+        }
+        // The loss may also be from an earlier start, after which the others never replaced the member.
+        if cluster.metadata.replica.isLost { summary.lostMetadata = 1 }
+        if node.storedGroups.isSalvaged {
+            cluster.metadata.hasLostData = true
+            cluster.metadata.catchUp()
+        }
+        summary.queues = node.queueList.count
+        node.counters = MessageCounters()
+    }
+}
+
+extension MessageStore {
+    /// Puts a queue's messages from the journal into it, or discards them without a durable queue. Returns how many
+    /// there were.
+    func restore(
+        _ messages: RecoveredMessages, to queue: ClassicQueue?
+    ) -> (restored: Int, discarded: Int, unreadable: Int) {
+        let queue = queue.flatMap { $0.isDurable ? $0 : nil }
+        var (restored, discarded, unreadable) = (0, 0, 0)
+        // The metadata is up to date here. If another node leads the queue, this one has a mirror's copy.
+        let isCopy = queue?.isRemote == true
+        messages.takeRemaining { entry in
+            guard isWhole(entry) else {
+                unreadable += 1
+                return forget(entry)
+            }
+            guard let queue else {
+                discarded += 1
+                return forget(entry)
+            }
+            var entry = entry
+            if entry.sequence <= messages.deliveredUpTo { entry.flags |= QueueEntry.redelivered }
+            if isCopy { queue.restoreCopy(entry) } else { queue.restore(entry) }
+            restored += 1
+        }
+        if let queue {
+            queue.restored(lastSequence: messages.lastSequence, deliveredUpTo: messages.deliveredUpTo)
+        }
+        return (restored, discarded, unreadable)
+    }
+
+    /// Whether every part of a message is there.
+    private func isWhole(_ entry: QueueEntry) -> Bool {
+        guard entry.isChunked else { return true }
+        let bytes = memory.bytes(of: entry.record)
+        let shape = MessageRecord.shape(of: bytes)
+        return (0..<shape.chunkCount).allSatisfy { MessageRecord.chunk($0, of: bytes, shape).location != .none }
+    }
+}
