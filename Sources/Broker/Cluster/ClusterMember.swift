@@ -43,7 +43,7 @@ final class ClusterMember {
     /// The other nodes that are up.
     private(set) var upHomes: [QueueHome] = []
     /// For each other node, which nodes were up for it when it last sent a heartbeat.
-    private var upElsewhere: [UInt32: [UInt32]] = [:]
+    private var upForPeers: [UInt32: [UInt32]] = [:]
     /// The metadata index that the other nodes have been told of last.
     private var toldIndex: UInt64 = 0
     /// For each node that is down: when to check next whether its transient queues must go.
@@ -78,7 +78,7 @@ final class ClusterMember {
         switch frame.kind {
         case .heartbeat:
             guard let heartbeat = Heartbeat(frame.payload), heartbeat.from == peer else { throw .malformed }
-            upElsewhere[peer] = Heartbeat.upNodes(frame.payload)
+            upForPeers[peer] = Heartbeat.upNodes(frame.payload)
             monitor.received(heartbeat, into: &heard)
             tellOfPeers()
         case .raft:
@@ -183,7 +183,7 @@ final class ClusterMember {
     }
 
     /// Whether a node is up and hears this one; false for nil.
-    func isUp(_ peer: UInt32?) -> Bool { peer.map { $0 == configuration.node || monitor.isUp($0) } ?? false }
+    func isUp(_ peer: UInt32) -> Bool { peer == configuration.node || monitor.isUp(peer) }
 
     func write(
         _ kind: ClusterFrame.Kind, _ number: UInt64, to peer: UInt32, _ payload: (inout [UInt8]) -> Void
@@ -289,7 +289,7 @@ final class ClusterMember {
         for place in endsDue.indices where endsDue[place].at <= node.now.nanoseconds {
             endsDue[place].at = node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000
             guard isServing, metadata.group.role == .leader,
-                !upHomes.contains(where: { upElsewhere[$0.node]?.contains(endsDue[place].peer) == true }),
+                !upHomes.contains(where: { upForPeers[$0.node]?.contains(endsDue[place].peer) == true }),
                 let home = node.lastTransientHome(on: endsDue[place].peer)
             else { continue }
             metadata.proposeEnd(of: home)
@@ -310,7 +310,7 @@ final class ClusterMember {
         node.restartLifetimes()
         for (id, messages) in recovered.sorted(by: { $0.key < $1.key }) {
             let queue = node.queue(id: id)
-            let isHere = queue?.isRemote == false || queue?.mirroring?.isMirror(configuration.node) == true
+            let isHere = queue?.isLocal == true || queue?.mirroring?.isMirror(configuration.node) == true
             discarded += node.store.restore(messages, to: isHere ? queue : nil).discarded
         }
         recovered.removeAll()

@@ -28,19 +28,19 @@ extension MetadataGroup {
 
     /// Another node serves clients and has applied the metadata up to this index.
     func peerApplied(_ peer: UInt32, upTo index: UInt64) {
-        appliedElsewhere[peer] = index
+        appliedByPeers[peer] = index
         tellWhatIsKnown()
     }
 
     func peerDown(_ peer: UInt32) {
-        appliedElsewhere[peer] = nil
+        appliedByPeers[peer] = nil
         tellWhatIsKnown()
     }
 
     /// Gives the answers that wait for no node any more.
     func tellWhatIsKnown() {
         // order-free: whether all have applied it
-        while let next = untold.first, appliedElsewhere.values.allSatisfy({ $0 >= next.index }) {
+        while let next = untold.first, appliedByPeers.values.allSatisfy({ $0 >= next.index }) {
             untold.removeFirst()
             node.answer(next.origin, next.answer)
         }
@@ -49,7 +49,7 @@ extension MetadataGroup {
     /// If a node that is up does not apply a change in time, no answer waits for it until it applies the next one.
     func stopWaiting() {
         guard let next = untold.first, next.limit <= node.now.nanoseconds else { return }
-        appliedElsewhere = appliedElsewhere.filter { $0.value >= next.index }  // order-free: each by itself
+        appliedByPeers = appliedByPeers.filter { $0.value >= next.index }  // order-free: each by itself
         tellWhatIsKnown()
     }
 }

@@ -33,7 +33,7 @@ final class MetadataGroup: ReplicatedMachine {
     /// Answers that wait for other nodes, oldest first.
     var untold = Deque<Untold>()
     /// The index that each other node has applied, as it has said. Nodes that serve no clients say nothing.
-    var appliedElsewhere: [UInt32: UInt64] = [:]
+    var appliedByPeers: [UInt32: UInt64] = [:]
     private var lastNumber: UInt64 = 0
     /// The node has lost a part of its journal and has not caught up since.
     var hasLostData = false
@@ -222,7 +222,7 @@ final class MetadataGroup: ReplicatedMachine {
     /// The node's disk has failed: answers the waiting requests of the control plane. Clients learn it from their
     /// closed connections.
     func abandon() {
-        appliedElsewhere = [:]
+        appliedByPeers = [:]
         tellWhatIsKnown()
         giveUp { if case .control = $0.origin { true } else { $0.origin == .check } }
     }

@@ -81,7 +81,7 @@ extension Channel {
     /// Books a delivery: settled at once with automatic acks, else held until the client settles it.
     @inline(__always)
     private func delivered(
-        _ entry: QueueEntry, from queue: ClassicQueue, to consumer: Consumer?, isAutomaticAck: Bool
+        _ entry: QueueEntry, from queue: Queue, to consumer: Consumer?, isAutomaticAck: Bool
     ) {
         if entry.isRedelivered {
             queue.counters.redeliver &+= 1
@@ -100,7 +100,7 @@ extension Channel {
             queue.unackedCount &+= 1
             queue.unackedBytes &+= Int(entry.bodyBytes)
         } else {
-            queue.foreignUnacked &+= 1
+            queue.relayedUnacked &+= 1
         }
         if let consumer {
             node.counters.deliver &+= 1
@@ -120,7 +120,7 @@ extension Channel {
     }
 
     /// Answers `basic.get` with a message.
-    func sendGetOK(_ entry: QueueEntry, from queue: ClassicQueue, noAck: Bool) {
+    func sendGetOK(_ entry: QueueEntry, from queue: Queue, noAck: Bool) {
         if isMuted { return queue.putBack(entry) }
         lastDeliveryTag &+= 1
         let bytes = UnsafeRawPointer(node.store.memory.bytes(of: entry.record))
@@ -130,7 +130,7 @@ extension Channel {
             writer.write(lastDeliveryTag)
             writer.write(entry.isRedelivered ? 1 as UInt8 : 0)
             writer.write(UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: shape.keyBytes))
-            writer.write(UInt32(clamping: queue.distant?.readyCount ?? queue.readyCount))
+            writer.write(UInt32(clamping: queue.readyCount))
         }
         sendContent(entry.record, bytes, shape)
         if noAck {

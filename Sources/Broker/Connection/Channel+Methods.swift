@@ -194,7 +194,7 @@ extension Channel {
 
     private func receive(_ cancel: BasicCancel) {
         if let consumer = consumer(cancel.consumerTag) {
-            if let distant = consumer.queue.distant, distant.cancel(consumer) {
+            if consumer.queue.relayed?.cancel(consumer) == true {
                 // Deliveries on their way must reach the client before the answer.
                 waiting = .request(.basicCancel(cancel), noWait: cancel.noWait)
                 return

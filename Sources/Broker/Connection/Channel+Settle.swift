@@ -67,12 +67,7 @@ extension Channel {
     }
 
     func apply(_ settlement: Settlement, to delivery: UnackedDelivery) {
-        let queue = delivery.queue.takeUnretainedValue()
-        if let distant = queue.distant {
-            if !distant.settle(delivery, settlement, on: self) { noteLost(settlement) }
-        } else if queue.mirroring != nil, isForeign(delivery, settlement) {
-            noteLost(settlement)
-        }
+        if !delivery.queue.takeUnretainedValue().forward(settlement, of: delivery, on: self) { noteLost(settlement) }
         conclude(settlement, of: delivery)
     }
 
@@ -89,10 +84,10 @@ extension Channel {
             if consumer.isCancelled {
                 if consumer.unacked == 0 {
                     cancelledConsumers.remove(consumer)
-                    (queue.distant as? QuorumQueue)?.end(consumer.subscription)
+                    queue.quorum?.end(consumer.subscription)
                 }
             } else if !hadCredit {
-                queue.enterRound(consumer)
+                queue.resume(consumer)
             }
         }
         if settlement == .ack {
@@ -133,6 +128,6 @@ extension Channel {
     var hasChannelCredit: Bool { channelPrefetch == 0 || channelUnacked < channelPrefetch }
 
     private func resumeConsumers() {
-        for consumer in consumers.all { consumer.queue.enterRound(consumer) }
+        for consumer in consumers.all { consumer.queue.resume(consumer) }
     }
 }

@@ -62,7 +62,7 @@ final class Channel {
     @exclusivity(unchecked) var sending: BodyCursor?
     /// Deliveries that came from a node which is gone, while a long body was going out. Their queues may be deleted before
     /// they are sent, so they are kept here.
-    var lastDeliveries: [(entry: QueueEntry, consumer: Consumer, queue: ClassicQueue)] = []
+    var lastDeliveries: [(entry: QueueEntry, consumer: Consumer, queue: Queue)] = []
     /// Consumers to cancel, because their queues were deleted while a long body was going out.
     var cancelNotices: [String] = []
     @exclusivity(unchecked) var currentMethod: MethodID?
@@ -281,7 +281,7 @@ final class Channel {
     func answered(_ answer: Answer) {
         guard sending == nil else {
             heldAnswers.append(answer)
-            if case .got(_, let queue) = answer { queue.heldGets += 1 }
+            if case .got(_, let queue) = answer { queue.pendingGets += 1 }
             return
         }
         let method: Method
@@ -346,8 +346,8 @@ final class Channel {
         }
         while sending == nil, let answer = heldAnswers.popFirst() {
             if case .got(let entry, let queue) = answer {
-                queue.heldGets -= 1
-                if queue.mirroring != nil, queue.isRemote, !entry.isRelayed,
+                queue.pendingGets -= 1
+                if queue.mirroring != nil, !queue.isLocal, !entry.isRelayed,
                     case .request(.basicGet(let get), _)? = waiting
                 {
                     // Another node leads the queue by now, and has the message: ask again.
@@ -360,7 +360,7 @@ final class Channel {
             }
             answered(answer)
         }
-        for consumer in consumers.all { consumer.queue.enterRound(consumer) }
+        for consumer in consumers.all { consumer.queue.resume(consumer) }
     }
 
     // MARK: Consumers
@@ -374,7 +374,7 @@ final class Channel {
 
     /// Takes a consumer out of service; its deliveries stay unacknowledged.
     func stop(_ consumer: Consumer) {
-        if !consumer.isCancelled { consumer.queue.distant?.stopped(consumer) }
+        if !consumer.isCancelled { consumer.queue.forwardCancel(of: consumer) }
         consumers.remove(consumer)
         if consumersByTag[consumer.tag] === consumer { consumersByTag[consumer.tag] = nil }
         if consumer.unacked > 0 { cancelledConsumers.append(consumer) }
@@ -436,12 +436,12 @@ final class Channel {
         unanswered.removeAll()
         while let answer = heldAnswers.popFirst() {
             guard case .got(let entry, let queue) = answer else { continue }
-            queue.heldGets -= 1
+            queue.pendingGets -= 1
             queue.putBack(entry)
         }
         for last in lastDeliveries { node.store.release(last.entry.record) }  // order-free: an array
         lastDeliveries = []
-        settleDecidedAway()
+        settleDecidedOnOtherNodes()
         if !connection.relays.isEmpty {
             // A commit keeps the relays that it still needs.
             for relay in connection.sortedRelays where committing?.keep(relay) != true { relay.end(reference) }
@@ -451,7 +451,7 @@ final class Channel {
         node.quorum.channelEnded(reference)
         if let assembly { assembly.abandon(in: node) }
         assembly = nil
-        if publisher != 0 { node.publishers[publisher] = nil }
+        node.publishers.remove(publisher)
         if connection.isRelay {
             node.relayedCounters = node.relayedCounters.plus(counters)
             counters = MessageCounters()

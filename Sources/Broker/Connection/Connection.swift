@@ -262,7 +262,7 @@ public final class Connection {
             consumer.isStalled = false
             consumer.wasServed = false
             // A cancelled consumer may have outlived its queue.
-            if !consumer.isCancelled { consumer.queue.enterRound(consumer) }
+            if !consumer.isCancelled { consumer.queue.resume(consumer) }
         }
     }
 

@@ -6,7 +6,7 @@ final class Consumer {
     /// The tag as the short string that `basic.deliver` carries.
     let encodedTag: [UInt8]
     unowned let channel: Channel
-    unowned let queue: ClassicQueue
+    unowned let queue: Queue
     let isAutomaticAck: Bool
     let isExclusive: Bool
     let arguments: FieldTable
@@ -15,8 +15,8 @@ final class Consumer {
     @exclusivity(unchecked) var unacked = 0
     /// The consumer's number in a quorum queue; 0 in a classic queue.
     var subscription: UInt64 = 0
-    /// In the queue's round of consumers that can take a delivery.
-    @exclusivity(unchecked) var isInRound = false
+    /// In its classic queue's `ConsumerRotation`.
+    @exclusivity(unchecked) var isInRotation = false
     @exclusivity(unchecked) var isCancelled = false
     /// In its connection's list of consumers that wait for room.
     @exclusivity(unchecked) var isStalled = false
@@ -26,24 +26,21 @@ final class Consumer {
     var queuePosition = 0
     var channelPosition = 0
 
-    init(
-        tag: String, channel: Channel, queue: ClassicQueue, isAutomaticAck: Bool, isExclusive: Bool,
-        prefetch: Int, arguments: FieldTable
-    ) {
-        self.tag = tag
+    init(_ consume: BasicConsume, channel: Channel, queue: Queue, prefetch: Int) {
+        tag = consume.consumerTag
         encodedTag = [UInt8(truncatingIfNeeded: tag.utf8.count)] + Array(tag.utf8)
         self.channel = channel
         self.queue = queue
-        self.isAutomaticAck = isAutomaticAck
-        self.isExclusive = isExclusive
+        isAutomaticAck = consume.noAck
+        isExclusive = consume.exclusive
         self.prefetch = prefetch
-        self.arguments = arguments
+        arguments = consume.arguments
     }
 
     /// Memory of the deliveries that a quorum queue has sent here and that wait for room.
     var waitingBytes: Int {
         // A cancelled consumer may have outlived its queue.
-        guard !isCancelled, let quorum = queue.distant as? QuorumQueue else { return 0 }
+        guard !isCancelled, let quorum = queue.quorum else { return 0 }
         return quorum.subscriptions[subscription]?.pendingBytes ?? 0
     }
 

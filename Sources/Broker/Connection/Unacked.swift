@@ -3,7 +3,7 @@ struct UnackedDelivery: BitwiseCopyable {
     /// Counts from 1 in each channel (AMQP 0-9-1 §1.8.3.13, `basic.deliver` delivery-tag).
     let tag: UInt64
     var entry: QueueEntry
-    let queue: Unmanaged<ClassicQueue>
+    let queue: Unmanaged<Queue>
     /// The consumer it went to; nil after `basic.get`.
     let consumer: Unmanaged<Consumer>?
     /// When it went out, in seconds on the node's clock.
@@ -109,7 +109,7 @@ struct Unacked: ~Copyable {
     /// Visits about `limit` unsettled deliveries behind a tag, and changes the entries for which `change` returns
     /// something. Returns the tag to continue after, or nil at the end.
     func update(
-        after tag: UInt64, limit: Int, _ change: (UnackedDelivery, ClassicQueue) -> QueueEntry?
+        after tag: UInt64, limit: Int, _ change: (UnackedDelivery, Queue) -> QueueEntry?
     ) -> UInt64? {
         var left = limit
         var block = max(first, lowerBound((tag + 1) >> Self.shift))

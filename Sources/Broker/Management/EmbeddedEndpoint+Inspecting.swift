@@ -89,7 +89,7 @@ extension EmbeddedEndpoint {
                     // A classic queue's home knows all its consumers. Of a quorum queue each node knows only its own
                     // clients'.
                     guard vhost == nil || queue.virtualHost.name == vhost,
-                        queue.distant == nil || queue.settings.isQuorum
+                        queue.relayed == nil
                     else { return }
                     infos += queue.activeConsumers.map(node.info(of:))
                 }, finished: { reply(infos) })

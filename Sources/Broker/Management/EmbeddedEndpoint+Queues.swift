@@ -21,9 +21,9 @@ extension EmbeddedEndpoint {
 
     /// Describes some queues, each once and by the node that knows most about it. `describe` gets the names of the nodes
     /// that are up.
-    private func rows<Value: Sendable, Queues: Collection<ClassicQueue?> & SendableMetatype>(
+    private func rows<Value: Sendable, Queues: Collection<Queue?> & SendableMetatype>(
         perSlice: Int, up: [String]? = nil, of queues: @escaping @Sendable (Node) -> Queues,
-        _ describe: @escaping @Sendable (Node, ClassicQueue, _ up: [String]) -> Value
+        _ describe: @escaping @Sendable (Node, Queue, _ up: [String]) -> Value
     ) async throws(EndpointError) -> [QueueRow<Value>] {
         let up = up ?? cluster?.members.filter(\.isReachable).map(\.name) ?? []
         let lists: [(name: String, newest: UInt64, rows: [QueueRow<Value>])] = try await askAll { node, reply in
@@ -67,9 +67,9 @@ private struct QueueRow<Value: Sendable>: Sendable {
 extension Node {
     /// A queue's sort key. Most fields of a classic queue are read directly, because even a short description takes
     /// several times as long to make; `SortKeyTests` checks that both ways agree.
-    func sortKey(of queue: ClassicQueue, by field: QueueSortField?, up: [String]) -> QueueSortKey {
+    func sortKey(of queue: Queue, by field: QueueSortField?, up: [String]) -> QueueSortKey {
         let id = QueueID(vhost: queue.virtualHost.name, name: queue.name)
-        func key(_ number: Double?) -> QueueSortKey { QueueSortKey(id, number: queue.isRemote ? nil : number) }
+        func key(_ number: Double?) -> QueueSortKey { QueueSortKey(id, number: queue.isLocal ? number : nil) }
         func key(rateOf counter: (MessageCounters) -> UInt64) -> QueueSortKey {
             key(queue.readings.measured(0, counter).rate)
         }
@@ -81,7 +81,7 @@ extension Node {
         case (.messagesReady, false): return key(Double(queue.readyCount))
         case (.messagesUnacknowledged, false): return key(Double(queue.unackedCount))
         case (.consumers, false): return key(Double(queue.consumers.count))
-        case (.memory, false): return key(Double(queue.residentBytes))
+        case (.memory, false): return key(Double(queue.classic?.residentBytes ?? 0))
         case (.publishRate, false): return key(rateOf: \.publish)
         case (.deliverRate, false): return key(rateOf: \.deliverGet)
         case (.ackRate, false): return key(rateOf: \.ack)
@@ -91,7 +91,7 @@ extension Node {
     }
 
     /// A queue's description for a list: if this node does not know the contents, it says whether their node is down.
-    fileprivate func listed(_ info: QueueInfo, _ queue: ClassicQueue, _ up: [String]) -> QueueInfo {
+    fileprivate func listed(_ info: QueueInfo, _ queue: Queue, _ up: [String]) -> QueueInfo {
         guard knowledge(of: queue) == .nothing else { return info }
         return EmbeddedEndpoint.placeholder(info, isUp: info.node.map(up.contains) ?? false)
     }

@@ -34,14 +34,18 @@ extension Node {
         _ message: EncodedMessage, vhost: String, exchange: String, about resource: String,
         _ completed: @escaping (Result<Bool, EndpointError>) -> Void
     ) {
-        let queues: [ClassicQueue]
+        let queues: [Queue]
         do throws(EndpointError) {
             queues = try put(message, vhost: vhost, exchange: exchange, about: resource)
         } catch {
             return completed(.failure(error))
         }
-        // order-free: an array
-        let asked = queues.distantGroups.compactMap { $0.queues.first { $0.settings.exclusiveOwner == nil } }
+        // A home answers only about a queue that is not exclusive.
+        let asked = queues.receivers.compactMap { receiver -> Receiver? in
+            guard case .home(_, let queues) = receiver else { return receiver }
+            let open = queues.first { $0.settings.exclusiveOwner == nil }
+            return open?.relayed.map { .home($0, queues) }
+        }
         guard !asked.isEmpty else { return completed(.success(!queues.isEmpty)) }
         var waiting = asked.count
         var failure: EndpointError?
@@ -52,13 +56,14 @@ extension Node {
             guard waiting == 0 else { return }
             completed(failure.map(Result.failure) ?? .success(true))
         }
-        for queue in asked {
-            if let quorum = queue.distant as? QuorumQueue {
+        for receiver in asked {
+            switch receiver {
+            case .quorum(let quorum):
                 let number = awaitAnswer { answer in
                     if case .failed(let exception) = answer { ended(exception.explanation) } else { ended(nil) }
                 }
                 quorum.answerWhenPublished(number)
-            } else if let relayed = queue.distant as? RelayedQueue {
+            case .home(let relayed, _):
                 let number = awaitAnswer { answer in
                     if case .failed(let exception) = answer { ended(exception.text) } else { ended(nil) }
                 }
@@ -70,17 +75,12 @@ extension Node {
     /// Gives a message to the queues that it is routed to, and returns them.
     private func put(
         _ message: EncodedMessage, vhost: String, exchange: String, about resource: String
-    ) throws(EndpointError) -> [ClassicQueue] {
+    ) throws(EndpointError) -> [Queue] {
         if isShort { throw .refused(resource, reason: "the broker is \(shortageReason)") }
         // Without a majority no quorum queue answers.
         if !isServing { throw .refused(resource, reason: ProtocolException.notServing(configuration.name).text) }
         guard let host = virtualHosts[vhost] else { throw .notFound("vhost '\(vhost)'") }
-        let routed = message.key.withUnsafeBytes { key in
-            PublishMethod(key: key).flatMap {
-                router.route(key: key, exchange: $0.exchange, routingKey: $0.routingKey, in: host, node: self)
-            }
-        }
-        guard let route = routed else { throw .notFound(resource) }
+        guard let route = route(message.key, in: host) else { throw .notFound(resource) }
         if route.exchange.settings.isInternal {
             throw .refused(resource, reason: "it is internal: only exchanges publish to it")
         }
@@ -91,7 +91,7 @@ extension Node {
 
     private func put(
         _ message: EncodedMessage, header: UnsafeRawBufferPointer, on route: Route, about resource: String
-    ) throws(EndpointError) -> [ClassicQueue] {
+    ) throws(EndpointError) -> [Queue] {
         guard let scan = try? ContentHeaderScan(payload: header) else {
             throw .refused(resource, reason: "the properties cannot be written")
         }
@@ -106,26 +106,7 @@ extension Node {
         assembly.begin(header: header, scan: scan, lifetime: lifetime, in: self)
         let isTaken = message.body.withUnsafeBytes { assembly.append($0, in: self) }
         assert(isTaken, "the header announces the body's size")
-        let record = assembly.finish()
-        guard let record, route.mayLeaveNode, queues.contains(where: { $0.distant != nil }) else {
-            let outcome = enqueue(
-                record, on: route, to: queues, deliveryMode: scan.deliveryMode, bodyBytes: message.body.count,
-                lifetime: lifetime, from: nil, isMandatory: false)
-            guard outcome != .refused else { throw .queueIsFull(resource) }
-            return queues
-        }
-        store.memory.retain(record)
-        defer { store.release(record) }
-        let outcome = enqueueLocally(
-            record, on: route, queues, deliveryMode: scan.deliveryMode, bodyBytes: message.body.count,
-            lifetime: lifetime, from: nil)
-        let distant = DistantMessage(
-            record: record, deliveryMode: scan.deliveryMode, bodyBytes: message.body.count, lifetime: lifetime)
-        // order-free: an array
-        for group in queues.distantGroups {
-            // The answers that follow report an unreachable queue.
-            group.first.publish(distant, to: group.queues, from: nil, number: nil)
-        }
+        let outcome = publish(Publish(message: assembly.message, route: route, queues: queues), from: .control)
         guard outcome != .refused else { throw .queueIsFull(resource) }
         return queues
     }

@@ -26,14 +26,14 @@ extension Node {
         if let completed = controlAnswers.removeValue(forKey: number) { return completed(answer) }
         // The caller got an error meanwhile: the message goes back.
         guard case .got(let entry, let queue) = answer else { return }
-        (queue.distant as? QuorumQueue)?.end(entry.subscription)
+        queue.quorum?.end(entry.subscription)
         queue.putBack(entry)
     }
 
     /// Visits every queue that there is now in the order of declaration, some in each tick, then calls `finished`. By
     /// default a visit must be as quick as reading counters.
     func visitQueues(
-        perSlice: Int = Limits.countedPerSlice, _ visit: @escaping (ClassicQueue) -> Void,
+        perSlice: Int = Limits.countedPerSlice, _ visit: @escaping (Queue) -> Void,
         finished: @escaping () -> Void
     ) {
         // With its gaps: a copy without them would hold the loop.
@@ -42,7 +42,7 @@ extension Node {
 
     /// The same for some queues; gaps and deleted queues are skipped.
     func visit(
-        _ queues: some Collection<ClassicQueue?>, perSlice: Int, _ visit: @escaping (ClassicQueue) -> Void,
+        _ queues: some Collection<Queue?>, perSlice: Int, _ visit: @escaping (Queue) -> Void,
         finished: @escaping () -> Void
     ) {
         inTicks(
@@ -65,7 +65,7 @@ extension Node {
     /// returns something.
     func visitUnacked(
         _ change:
-            @escaping (Node, QueueEntry, ClassicQueue, ChannelReference, _ tag: UInt64) -> QueueEntry?,
+            @escaping (Node, QueueEntry, Queue, ChannelReference, _ tag: UInt64) -> QueueEntry?,
         finished: @escaping (Node) -> Void
     ) {
         var channels = sortedConnections.flatMap { connection in connection.sortedChannels.map(\.reference) }[...]

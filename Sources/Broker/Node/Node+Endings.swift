@@ -35,8 +35,8 @@ extension Node {
     }
 
     /// Tells the consumers of a deleted queue that they have ended. If another node serves them, it tells them itself.
-    func tellConsumers(of queue: ClassicQueue) {
-        let relayed = queue.distant as? RelayedQueue
+    func tellConsumers(of queue: Queue) {
+        let relayed = queue.relayed
         var ending = queue.consumers.all[...]
         inSlices { [queue] _ in
             for consumer in ending.prefix(Limits.consumersPerSlice)
@@ -51,7 +51,7 @@ extension Node {
 
     /// Forgets a deleted queue once nothing names it any more.
     @inline(__always)
-    func letGo(of queue: ClassicQueue) {
+    func letGo(of queue: Queue) {
         if queue.isDeleted, !queue.isNamed { retired[queue.id] = nil }
     }
 }

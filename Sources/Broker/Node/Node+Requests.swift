@@ -23,7 +23,11 @@ extension Node {
     var requestCount: Int { requests.count }
 
     func submit(_ request: Request, from origin: Origin, in host: VirtualHost) {
-        requests.append(PendingRequest(request: request, origin: origin, virtualHost: host))
+        submit(PendingRequest(request: request, origin: origin, virtualHost: host))
+    }
+
+    func submit(_ pending: PendingRequest) {
+        requests.append(pending)
         noteWork()
     }
 
@@ -134,12 +138,8 @@ extension Node {
             return try declareQueue(request, name, settings, passive: passive, from: origin, in: host)
         case .deleteQueue(let name, let ifUnused, let ifEmpty):
             return try deleteQueue(request, name, ifUnused: ifUnused, ifEmpty: ifEmpty, from: origin, in: host)
-        case .purgeQueue(let name):
-            let queue = try usableQueue(name, by: origin, in: host)
-            if let distant = queue.distant { return try distant.carryOut(request, from: origin) }
-            let count = queue.readyCount
-            discardReady(of: queue)
-            return .removed(messages: count)
+        case .purgeQueue(let name), .consume(let name, _, _), .get(let name, _):
+            return try usableQueue(name, by: origin, in: host).carryOut(request, from: origin)
         case .bind(let exchange, let binding):
             return try bind(exchange, binding, from: origin, in: host)
         case .unbind(let exchange, let binding):
@@ -148,33 +148,15 @@ extension Node {
             guard host.exchanges[exchange]?.has(binding) ?? false else { return .done }
             if case .queue(let name) = binding.destination { _ = try usableQueue(name, by: origin, in: host) }
             return propose(.unbind(virtualHost: host.name, exchange: exchange, binding), from: origin)
-        case .consume(let name, let consume, let prefetch):
-            return try subscribe(request, name, consume, prefetch: prefetch, from: origin, in: host)
-        case .get(let name, _):
-            let queue = try usableQueue(name, by: origin, in: host)
-            if let distant = queue.distant { return try distant.carryOut(request, from: origin) }
-            queue.touch()
-            guard let entry = queue.takeFirst() else {
-                guard queue.readyCount > 0 else { return .empty }
-                if let storageFailure { throw ProtocolException(.internalError, storageFailure.description) }
-                if queue.isFetching || queue.isHeldBack {
-                    queue.whenHeadIsThere(request, from: origin)
-                } else {
-                    // Expired messages used up this slice: try again for the messages behind them.
-                    submit(request, from: origin, in: host)
-                }
-                return nil
-            }
-            return .got(entry, queue)
         case .reap(let id):
             guard let queue = queue(id: id) else { return .done }
             let isOwnerless = hasNoOwner(queue)
             guard isOwnerless || queue.isUnusedTooLong else {
                 // The queue is in use again. Its next deletion waits anew.
-                queue.deletionWait = nil
+                queue.stored?.deadLettering.deletion = nil
                 return .done
             }
-            if queue.mustWait(toCarryOut: request, from: origin) { return .done }
+            if queue.classic?.mustWait(toCarryOut: request, from: origin) == true { return .done }
             if isOwnerless { return proposeDeletion(of: queue, from: origin) }
             proposeEnd(ofUnused: queue)
             return .done
@@ -182,7 +164,7 @@ extension Node {
     }
 
     /// Whether the queue must go: its last consumer, or the connection that it belongs to, has ended.
-    private func hasNoOwner(_ queue: ClassicQueue) -> Bool {
+    private func hasNoOwner(_ queue: Queue) -> Bool {
         if queue.isAbandoned { return true }
         guard let owner = queue.settings.exclusiveOwner else { return false }
         return self.connections[owner]?.isFinished ?? true || self.connections[owner]?.phase == .closing
@@ -191,9 +173,9 @@ extension Node {
     /// A queue that exists and that the asking connection may use.
     private func usableQueue(
         _ name: String, by origin: Origin, in host: VirtualHost
-    ) throws(ProtocolException) -> ClassicQueue {
+    ) throws(ProtocolException) -> Queue {
         guard let queue = host.queues[name] else { throw .noQueue(name, host.name) }
-        if let owner = queue.settings.exclusiveOwner, owner != origin.connection || queue.isRemote {
+        if let owner = queue.settings.exclusiveOwner, owner != origin.connection || !queue.isLocal {
             throw .locked(name, host.name)
         }
         return queue
@@ -250,25 +232,19 @@ extension Node {
     ) throws(ProtocolException) -> Answer? {
         // The owner of an exclusive queue may have gone, and this node may not have applied the queue's deletion yet: the
         // metadata decides whether the name is free.
-        if let known = host.queues[name], let distant = known.distant,
-            passive || known.settings.exclusiveOwner == nil
-        {
+        if let known = host.queues[name], !known.isLocal, passive || known.settings.exclusiveOwner == nil {
             if passive { _ = try usableQueue(name, by: origin, in: host) } else { try checkEquivalent(known, settings) }
             // Only the queue's home or leader knows what is in it.
-            return try distant.carryOut(request, from: origin)
+            return try known.carryOut(request, from: origin)
         }
         // A queue without an owner is deleted when its last dead letters have gone out. The declaration waits for that,
         // and then makes a new queue.
-        if let known = host.queues[name], hasNoOwner(known) {
+        if let known = host.queues[name], hasNoOwner(known), let classic = known.classic {
             // Other nodes ask passively for their clients.
-            if known.deletionWait != nil, isRelayed(origin) { return .moved }
-            if !passive, known.mustWait(toCarryOut: request, from: origin) { return nil }
+            if classic.deadLettering.deletion != nil, isRelayed(origin) { return .moved }
+            if !passive, classic.mustWait(toCarryOut: request, from: origin) { return nil }
         }
-        if passive {
-            let queue = try usableQueue(name, by: origin, in: host)
-            queue.touch()
-            return .declared(queue: name, messages: queue.readyCount, consumers: queue.consumers.count)
-        }
+        if passive { return try usableQueue(name, by: origin, in: host).carryOut(request, from: origin) }
         if settings.isQuorum { try QuorumSettings.check(settings, queue: name, virtualHost: host.name) }
         return propose(.declareQueue(virtualHost: host.name, name: name, settings: settings), from: origin)
     }
@@ -281,52 +257,27 @@ extension Node {
         let queue = try usableQueue(name, by: origin, in: host)
         // Only the home knows whether the queue is used or empty, so it decides. If the home is down, an unconditional
         // delete is proposed from here.
-        if let distant = queue.distant, ifUnused || ifEmpty || cluster?.isUp(distant.home) != false {
-            return try distant.carryOut(request, from: origin)
+        if let relayed = queue.relayed, !ifUnused, !ifEmpty, cluster?.isUp(relayed.home) == false {
+            return proposeDeletion(of: queue, from: origin)
         }
-        if ifUnused, !queue.consumers.isEmpty {
-            queue.deletionWait = nil
-            throw ProtocolException(.preconditionFailed, "queue '\(name)' in vhost '\(host.name)' in use")
-        }
-        if queue.mustWait(toCarryOut: request, from: origin) { return nil }
-        if ifEmpty, queue.readyCount > 0 {
-            throw ProtocolException(.preconditionFailed, "queue '\(name)' in vhost '\(host.name)' not empty")
-        }
-        return proposeDeletion(of: queue, from: origin)
+        return try queue.carryOut(request, from: origin)
     }
 
     /// Deletes a queue, whatever is in it.
-    func proposeDeletion(of queue: ClassicQueue, from origin: Origin) -> Answer? {
+    func proposeDeletion(of queue: Queue, from origin: Origin) -> Answer? {
         propose(.deleteQueue(virtualHost: queue.virtualHost.name, name: queue.name, id: queue.id), from: origin)
     }
 
     /// Proposes to delete an expired queue. Unlike other deletions, this one is dropped if it is not applied in time or
     /// if a client uses the queue again; it is proposed again while the queue stays unused.
-    private func proposeEnd(ofUnused queue: ClassicQueue) {
+    private func proposeEnd(ofUnused queue: Queue) {
         guard cluster?.metadata.isEndProposed(ofUnused: queue.id) != true else { return }
         let change = TopologyChange.deleteQueue(virtualHost: queue.virtualHost.name, name: queue.name, id: queue.id)
         proposals.append(Proposal(change: change, origin: .check, unused: queue.id))
     }
 
-    func exclusiveUse(_ queue: ClassicQueue) -> ProtocolException {
+    func exclusiveUse(_ queue: Queue) -> ProtocolException {
         ProtocolException(
             .accessRefused, "queue '\(queue.name)' in vhost '\(queue.virtualHost.name)' in exclusive use")
-    }
-
-    private func subscribe(
-        _ request: Request, _ name: String, _ consume: BasicConsume, prefetch: Int, from origin: Origin,
-        in host: VirtualHost
-    ) throws(ProtocolException) -> Answer? {
-        let queue = try usableQueue(name, by: origin, in: host)
-        if let distant = queue.distant { return try distant.carryOut(request, from: origin) }
-        guard case .channel(let reference) = origin, let channel = channel(reference) else { return .done }
-        if queue.hasExclusiveConsumer || (consume.exclusive && !queue.consumers.isEmpty) {
-            throw exclusiveUse(queue)
-        }
-        return .consuming(
-            Consumer(
-                tag: consume.consumerTag, channel: channel, queue: queue, isAutomaticAck: consume.noAck,
-                isExclusive: consume.exclusive, prefetch: prefetch, arguments: consume.arguments),
-            queue)
     }
 }

@@ -18,7 +18,7 @@ extension Node {
     }
 
     /// Looks at the queue's head at `deadline`, for example for expired messages.
-    func watch(_ queue: ClassicQueue, until deadline: Instant) {
+    func watch(_ queue: Queue, until deadline: Instant) {
         timers.insert(Timer(deadline: deadline, target: .queue(queue.id)))
     }
 
@@ -47,14 +47,14 @@ extension Node {
     }
 
     /// Checks at `deadline` whether the queue has expired for lack of use.
-    func watchUse(of queue: ClassicQueue, until deadline: Instant) {
+    func watchUse(of queue: Queue, until deadline: Instant) {
         timers.insert(Timer(deadline: deadline, target: .queueUse(queue.id)))
     }
 
     func useIsDue(_ id: UInt64) {
-        guard let queue = queue(id: id), queue.useIsDue() else { return }
+        guard let queue = queue(id: id), let classic = queue.stored, classic.useIsDue() else { return }
         // Try again later if the deletion fails now.
-        queue.watchUse(again: now.advanced(milliseconds: Limits.unusedRetryMilliseconds))
+        classic.watchUse(again: now.advanced(milliseconds: Limits.unusedRetryMilliseconds))
         // While this node does not serve clients, it carries out no requests: they would pile up.
         guard isServing else { return }
         submit(.reap(queueID: id), from: .check, in: queue.virtualHost)
@@ -71,7 +71,7 @@ extension Node {
                 else { continue }
                 watch(connection, until: next)
             case .queue(let id):
-                queue(id: id)?.expiryIsDue()
+                queue(id: id)?.stored?.expiryIsDue()
             case .memory:
                 // `checkMemory` follows in this tick; a publisher that it pauses sets the next timer.
                 isWatchingMemory = false
@@ -111,10 +111,10 @@ extension Node {
         case .connection(let id):
             return connections[id]?.deadline == timer.deadline
         case .queue(let id):
-            guard let queue = queue(id: id) else { return false }
-            return queue.watchedExpiry == timer.deadline || queue.deathDeadline == timer.deadline
+            guard let classic = queue(id: id)?.stored else { return false }
+            return classic.watchedExpiry == timer.deadline || classic.deadLettering.retry == timer.deadline
         case .queueUse(let id):
-            return queue(id: id)?.watchedUse == timer.deadline
+            return queue(id: id)?.stored?.watchedUse == timer.deadline
         case .control(let number):
             return controlAnswers[number] != nil
         case .quorumQueue, .memory, .statistics, .deliveryAcks, .flush, .deadLetters, .rollForward:

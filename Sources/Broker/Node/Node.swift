@@ -33,8 +33,7 @@ public final class Node {
     @exclusivity(unchecked) var committing: TransactionEnd?
     var failedLogins = FailedLogins()
     /// Channels whose publishes wait for the disk, by the publisher number in `MessageRecord`.
-    var publishers: [UInt64: ChannelReference] = [:]
-    var lastPublisher: UInt64 = 0
+    @exclusivity(unchecked) var publishers = Publishers()
     var isShuttingDown = false
     /// Called once when the disk fails: the node is of no use afterwards.
     public var onStorageFailure: ((StorageError) -> Void)?
@@ -44,13 +43,13 @@ public final class Node {
     var topologyIndex: UInt64 = 0
     /// Raised whenever a route may have changed: a cached route is valid for one version.
     @exclusivity(unchecked) var topologyVersion: UInt64 = 1
-    private var queuesByID: [UInt64: ClassicQueue] = [:]
+    private var queuesByID: [UInt64: Queue] = [:]
     /// In the order of their declarations, with gaps where queues were deleted.
-    private(set) var queueList = SlotList<ClassicQueue>(\.listPosition)
+    private(set) var queueList = SlotList<Queue>(\.listPosition)
     /// Deliveries of ended channels that were requeued in this tick.
     var givenBack = 0
     /// Deleted queues that deliveries or consumers still name.
-    var retired: [UInt64: ClassicQueue] = [:]
+    var retired: [UInt64: Queue] = [:]
     private(set) var exclusiveQueues: [ConnectionID: [UInt64]] = [:]
 
     /// Its members of Raft groups.
@@ -72,8 +71,8 @@ public final class Node {
     var lastConnection: UInt64 = 0
 
     // Work for the next tick.
-    @exclusivity(unchecked) private var scheduled: [ClassicQueue] = []
-    var overLength: [ClassicQueue] = []
+    @exclusivity(unchecked) private var scheduled: [Queue] = []
+    var overLength: [Queue] = []
     @exclusivity(unchecked) var deadLetters = DeadLetterTurn()
     @exclusivity(unchecked) private var dirty: [Connection] = []
     var requests = Deque<PendingRequest>()
@@ -185,17 +184,17 @@ public final class Node {
 
     // MARK: Queues
 
-    func queue(id: UInt64) -> ClassicQueue? { queuesByID[id] }
+    func queue(id: UInt64) -> Queue? { queuesByID[id] }
     /// Registers an internal queue, which no list shows.
-    func keepUnlisted(_ queue: ClassicQueue) { queuesByID[queue.id] = queue }
+    func keepUnlisted(_ queue: Queue) { queuesByID[queue.id] = queue }
 
-    func register(_ queue: ClassicQueue) {
+    func register(_ queue: Queue) {
         queuesByID[queue.id] = queue
         queueList.append(queue)
         recorder?.declared(queue.id, vhost: queue.virtualHost.name, name: queue.name)
-        if let distant = queue.distant as? QuorumQueue { return add(distant) }
-        guard !queue.isRemote else { return }
-        queue.watchUse()
+        if let quorum = queue.quorum { return add(quorum) }
+        guard let classic = queue.classic else { return }
+        classic.watchUse()
         if let owner = queue.settings.exclusiveOwner, queue.settings.home == cluster?.home {
             // The owner may have disconnected before the declaration was applied.
             if connections[owner]?.isFinished ?? true {
@@ -207,29 +206,29 @@ public final class Node {
     }
 
     /// Takes a deleted queue out of service; returns how many ready messages it had.
-    func retire(_ queue: ClassicQueue) -> Int {
+    func retire(_ queue: Queue) -> Int {
         queue.isDeleted = true
         queuesByID[queue.id] = nil
         if let owner = queue.settings.exclusiveOwner { exclusiveQueues[owner]?.removeAll { $0 == queue.id } }
         queueList.remove(queue)
         if queue.isNamed { retired[queue.id] = queue }
-        let count = (queue.distant as? QuorumQueue)?.counts.messages ?? queue.readyCount
-        discardReady(of: queue)
+        let count = queue.quorum?.counts.messages ?? queue.stored?.readyCount ?? 0
+        queue.stored?.discardReady()
         tellConsumers(of: queue)
         // Requests that wait for the head are answered: there is no such queue.
-        queue.resumeWaiting()
+        queue.retryPostponed()
         quorum.remove(queue.id)
         if let replica = replicas[QuorumMember.group(of: queue.id)] { replicas.remove(replica) }
-        queue.distant?.deleted()
+        queue.quorum?.deleted()
         rollForward.queueDeleted(queue.id)
         queue.endMirroring()
         return count
     }
 
     /// Keeps a deleted queue alive for a delivery that still names it.
-    func keepUntilSettled(_ queue: ClassicQueue) { retired[queue.id] = queue }
+    func keepUntilSettled(_ queue: Queue) { retired[queue.id] = queue }
 
-    func schedule(_ queue: ClassicQueue) {
+    func schedule(_ queue: Queue) {
         scheduled.append(queue)
         noteWork()
     }
@@ -319,12 +318,13 @@ public final class Node {
             index += 1
             turns -= 1
             let share = min(budget, Limits.deliveriesPerTurn)
-            let left = queue.deliver(budget: share)
+            guard let classic = queue.stored else { continue }
+            let left = classic.deliver(budget: share)
             budget -= share - left
             if left == 0 {
                 scheduled.append(queue)
             } else {
-                queue.isScheduled = false
+                classic.isScheduled = false
             }
         }
         scheduled.removeFirst(index)

@@ -14,18 +14,19 @@ struct QueueCensus {
     var isRunning: Bool { running != nil }
 
     /// Begins a census, unless one is under way.
-    mutating func begin(_ queues: borrowing SlotList<ClassicQueue>) {
+    mutating func begin(_ queues: borrowing SlotList<Queue>) {
         if running == nil { running = (queues.slots.indices, Sums()) }
     }
 
     /// Reads the next slice; returns whether a census has ended with it.
-    mutating func proceed(_ queues: borrowing SlotList<ClassicQueue>) -> Bool {
+    mutating func proceed(_ queues: borrowing SlotList<Queue>) -> Bool {
         guard var (rest, found) = running else { return false }
         // The list has closed its gaps, so unread queues have moved to the front: begin again.
         if rest.upperBound > queues.slots.count { (rest, found) = (queues.slots.indices, Sums()) }
         for case let queue? in queues.slots[rest.prefix(Limits.countedPerSlice)] {
-            found.residentBytes += queue.residentBytes
-            found.readyMessages += queue.readyCount
+            guard let stored = queue.stored else { continue }
+            found.residentBytes += stored.residentBytes
+            found.readyMessages += stored.readyCount
         }
         rest = rest.dropFirst(Limits.countedPerSlice)
         running = rest.isEmpty ? nil : (rest, found)

@@ -64,8 +64,8 @@ enum Answer {
     /// Messages that a purge or a deletion removed.
     case removed(messages: Int)
     /// With its queue, because the consumer does not keep it alive.
-    case consuming(Consumer, ClassicQueue)
-    case got(QueueEntry, ClassicQueue)
+    case consuming(Consumer, Queue)
+    case got(QueueEntry, Queue)
     case empty
     /// Another node leads the queue by now, or it is about to be deleted. Only for clients of other nodes: their own
     /// node asks again.

@@ -19,7 +19,7 @@ extension Channel {
         let publish = try PublishMethod(frame.payload)
         let route = try route(publish)
         if publish.isImmediate { throw .notImplemented("immediate=true") }
-        if route.mayLeaveNode, mustWait(for: route) {
+        if route.mayLeaveNode, isBackedUp(route) {
             connection.pauseReading()
             return nil
         }
@@ -65,9 +65,10 @@ extension Channel {
                 if let start = body.baseAddress { target.copyMemory(from: start, byteCount: body.count) }
                 record = fresh
             }
-            publishComplete(
-                record, on: route, to: queues, deliveryMode: content.scan.deliveryMode, bodyBytes: body.count,
-                lifetime: lifetime, isMandatory: isMandatory)
+            let message = PublishedMessage(
+                record: record, bodyBytes: body.count, isPersistent: content.scan.deliveryMode == 2, lifetime: lifetime,
+                isMandatory: isMandatory)
+            take(Publish(message: message, route: route, queues: queues))
             return used
         }
         assembly = PublishAssembly(route: route, key: Array(key), isMandatory: isMandatory)
@@ -101,6 +102,12 @@ extension Channel {
         // The channel may publish nothing more, and would keep a long list of queues in memory.
         if route.queues.count <= Router.ownListMax { lastRoute = route }
         return route
+    }
+
+    /// Whether the client must wait, because too much is on its way to one of the queues.
+    private func isBackedUp(_ route: Route) -> Bool {
+        if route.dependsOnHeaders { return connection.relays.values.contains { $0.mustWait() } }  // order-free
+        return route.queues.contains { $0.isBackedUp(for: connection) }
     }
 
     private struct Content {
@@ -193,154 +200,41 @@ extension Channel {
     private func completeIfWhole() {
         guard let whole = assembly, whole.isWhole else { return }
         assembly = nil
-        // The topology may have changed while the body came.
-        let key = whole.key
-        let current = key.withUnsafeBytes { bytes -> Route? in
-            guard let route = whole.route else { return nil }
-            if route.version == node.topologyVersion || route.isRelayed { return route }
-            guard let publish = PublishMethod(key: bytes) else { return nil }
-            return node.router.route(
-                key: bytes, exchange: publish.exchange, routingKey: publish.routingKey,
-                in: connection.virtualHost, node: node)
-        }
-        guard let current else {
+        guard let route = whole.route.flatMap(current) else {
             whole.abandon(in: node)
-            fail(.noExchange(whole.route?.exchange.name ?? "", connection.virtualHost.name))
-            return
+            return fail(.noExchange(whole.route?.exchange.name ?? "", connection.virtualHost.name))
         }
-        publishComplete(
-            whole.finish(), on: current,
-            to: (whole.header ?? []).withUnsafeBytes { current.queues(for: $0) }, deliveryMode: whole.deliveryMode,
-            bodyBytes: whole.bodyBytes,
-            lifetime: whole.lifetime, isMandatory: whole.isMandatory)
+        let queues = (whole.header ?? []).withUnsafeBytes { route.queues(for: $0) }
+        take(Publish(message: whole.message, route: route, queues: queues))
+    }
+
+    /// The route as it is now: the topology may have changed while a body came. Nil if the exchange is gone.
+    private func current(_ route: Route) -> Route? {
+        guard route.version != node.topologyVersion else { return route }
+        guard route.isRelayed else { return node.route(route.key, in: connection.virtualHost) }
+        return route.key.withUnsafeBytes { relayRoute($0)?.route }
     }
 
     // MARK: Into the queues
 
-    /// Puts a stored and routed message into its queues, or adds it to the open transaction. `record` carries one
-    /// reference; nil if no queue takes the message and it need not be returned.
+    /// Publishes a message that has come as a whole, or adds it to the open transaction.
     @inline(__always)
-    private func publishComplete(
-        _ record: RecordPosition?, on route: Route, to queues: [ClassicQueue], deliveryMode: UInt8, bodyBytes: Int,
-        lifetime: UInt64?, isMandatory: Bool
-    ) {
-        if route.isRelayed, transaction == nil, queues.contains(where: { $0.distant != nil }) {
-            return refuse(record)
-        }
-        if route.mayLeaveNode, let record, queues.contains(where: { $0.distant != nil }), transaction == nil {
-            publishAway(
-                record, on: route, to: queues, deliveryMode: deliveryMode, bodyBytes: bodyBytes, lifetime: lifetime)
-            return
-        }
-        connection.countPublish(bodyBytes: bodyBytes, copies: queues.count)
-        if transaction != nil {
-            // What another node hands over counts when it is committed: see `Node.publish`.
+    private func take(_ publish: Publish) {
+        if publish.route.isRelayed, transaction == nil, !node.isLocal(publish) { return refuse(publish) }
+        connection.countPublish(bodyBytes: publish.message.bodyBytes, copies: publish.queues.count)
+        guard transaction == nil else {
+            // What another node hands over counts when it is committed.
             if !connection.isRelay { counters.publish &+= 1 }
-            transaction?.add(
-                Transaction.Publish(
-                    record: record, route: route, queues: queues, deliveryMode: deliveryMode, bodyBytes: bodyBytes,
-                    lifetime: lifetime, isMandatory: isMandatory),
-                in: node)
+            transaction?.add(publish, in: node)
             return
         }
         counters.publish &+= 1
-        let outcome = node.enqueue(
-            record, on: route, to: queues, deliveryMode: deliveryMode, bodyBytes: bodyBytes, lifetime: lifetime,
-            from: self, isMandatory: isMandatory)
-        guard isConfirming else { return }
-        if route.isMirrored, outcome != .refused {
-            let mirrors = node.mirrorsAwaited(queues)
-            if !mirrors.isEmpty { return confirm(outcome, after: mirrors, queues) }
-        }
-        // The publish of another node's client is recorded by that node, when it tells the client.
-        if let recorder = node.recorder, recorder.isWatching, !connection.isRelay {
-            recorder.published(to: queues, outcome, in: node)
-        }
-        switch outcome {
-        case .mustBeDurable:
-            let number = confirms.publish(waitingFor: 1)
-            node.confirmWhenDurable(self, publish: number, record)
-        case .settled:
-            confirms.publishSettled()
-            noteConfirms()
-        case .refused:
-            let number = confirms.publish(waitingFor: 1)
-            confirms.settle(number, through: number, refused: true)
-            noteConfirms()
-        }
+        node.publish(publish, from: .client(self))
     }
 
-    /// One of the events that each of these publishes waits for has happened. With `isRefused` they get a `basic.nack`.
-    func settleConfirms(_ first: UInt64, through last: UInt64, isRefused: Bool = false) {
-        guard phase == .open else { return }
-        confirms.settle(first, through: last, refused: isRefused)
-        noteConfirms()
-    }
-
-    @inline(__always)
-    func noteConfirms() {
-        if !hasConfirmsToSay {
-            hasConfirmsToSay = true
-            connection.confirming.append(self)
-            node.noteDirty(connection)
-        }
-    }
-
-    /// Sends the confirms of this tick, unless a long body is going out on this channel.
-    func sayConfirms() {
-        guard sending == nil, phase == .open, !isMuted else { return }
-        let count = confirms.flush(
-            ack: { connection.outbound.writeMethodFrame(BasicAck(deliveryTag: $0, multiple: $1), channel: number) },
-            nack: {
-                connection.outbound.writeMethodFrame(
-                    BasicNack(deliveryTag: $0, multiple: false, requeue: false), channel: number)
-            })
-        node.counters.confirm &+= UInt64(count)
-        counters.confirm &+= UInt64(count)
-    }
-}
-
-/// The arguments of `basic.publish`, read in place.
-struct PublishMethod {
-    /// Exchange and routing key as they came: two short strings with their length octets.
-    let key: UnsafeRawBufferPointer
-    let exchange: UnsafeRawBufferPointer
-    let routingKey: UnsafeRawBufferPointer
-    let isMandatory: Bool
-    let isImmediate: Bool
-
-    /// Bytes of class id, method id and the reserved ticket before the key.
-    private static let prefixBytes = 6
-
-    @inline(__always)
-    init(_ payload: UnsafeRawBufferPointer) throws(ProtocolException) {
-        do throws(WireError) {
-            var reader = WireReader(payload)
-            _ = try reader.readBytes(Self.prefixBytes)
-            exchange = try reader.readShortBytes()
-            routingKey = try reader.readShortBytes()
-            let bits = try reader.readUInt8()
-            isMandatory = bits & 1 != 0
-            isImmediate = bits & 2 != 0
-            guard reader.remaining == 0 else { throw WireError.malformed }
-            key = UnsafeRawBufferPointer(
-                start: payload.baseAddress.map { $0 + Self.prefixBytes },
-                count: exchange.count + routingKey.count + 2)
-        } catch {
-            throw ProtocolException(.frameError, "basic.publish with arguments that cannot be read")
-        }
-    }
-
-    /// Reads a stored key.
-    init?(key: UnsafeRawBufferPointer) {
-        var reader = WireReader(key)
-        guard let exchange = try? reader.readShortBytes(), let routingKey = try? reader.readShortBytes() else {
-            return nil
-        }
-        self.key = key
-        self.exchange = exchange
-        self.routingKey = routingKey
-        isMandatory = false
-        isImmediate = false
+    /// Refuses a message from another node that takes this one for the leader of a queue.
+    private func refuse(_ publish: Publish) {
+        if let record = publish.message.record { node.store.release(record) }
+        if registerConfirm(of: publish, .refused) == nil { node.counters.dropUnroutable &+= 1 }
     }
 }

@@ -28,23 +28,16 @@ struct Confirms {
     /// Whether `flush` has something to send.
     var hasNews: Bool { settledRun > 0 || !settledBeyond.isEmpty }
 
-    /// Numbers a publish that waits for nothing.
-    @inline(__always)
-    mutating func publishSettled() {
-        lastPublished &+= 1
-        if outstanding.isEmpty {
-            settledRun &+= 1
-        } else {
-            outstanding.append(Outstanding(waitingFor: 0))
-            settledBeyond.append(lastPublished)
-        }
-    }
-
-    /// Numbers a publish that waits for `count` events and returns its number.
+    /// Numbers a publish that waits for `count` events, and returns its number.
     @inline(__always)
     mutating func publish(waitingFor count: UInt32) -> UInt64 {
         lastPublished &+= 1
-        outstanding.append(Outstanding(waitingFor: max(count, 1)))
+        if count == 0, outstanding.isEmpty {
+            settledRun &+= 1
+        } else {
+            outstanding.append(Outstanding(waitingFor: count))
+            if count == 0 { settledBeyond.append(lastPublished) }
+        }
         return lastPublished
     }
 

@@ -1,138 +1,181 @@
-internal import AMQP
 internal import Journal
 
-/// What the publisher can be told after a publish.
-enum PublishOutcome: Hashable {
-    /// The message can be confirmed now.
-    case settled
-    /// The confirm must wait for the disk.
-    case mustBeDurable
-    /// A queue refused it.
-    case refused
-}
-
-/// Putting messages into queues: every kind of publish ends here.
+/// Puts messages into queues. Every publish takes this path: a client's, a commit's, a dead letter, and one of the
+/// management API.
 extension Node {
-    /// Puts a stored message into every queue it was routed to. `record` carries one reference, which goes to the
-    /// queues or is released; nil if the message was not stored because no queue takes it. A message that no queue
-    /// takes goes back to `publisher` if it is mandatory, else it is dropped; its confirm follows the return (RabbitMQ,
-    /// "Publisher Confirms": "the broker will confirm once the exchange verifies a message won't route to any queue").
-    /// With `isCommitted` no queue refuses the message: a client's commit must not lose a part.
-    ///
-    /// Returns whether the publisher can be confirmed.
-    @inline(__always)
-    func enqueue(
-        _ record: RecordPosition?, on route: Route, to queues: [ClassicQueue], deliveryMode: UInt8, bodyBytes: Int,
-        lifetime: UInt64?, from publisher: Channel?,
-        isMandatory: Bool, isCommitted: Bool = false
-    ) -> PublishOutcome {
+    /// Takes a message to its queues, and registers what a client's confirm waits for. The queues take over the
+    /// reference to its record.
+    @inline(__always) @discardableResult
+    func publish(_ publish: Publish, from publisher: Publisher) -> PublishOutcome {
         counters.publish &+= 1
-        route.exchange.counters.publishIn &+= 1
-        guard let record, !queues.isEmpty else {
-            unroutable(record, publisher, isMandatory: isMandatory)
-            return .settled
-        }
-        if !isCommitted, route.mayRefuse, queues.contains(where: { $0.refuses(bodyBytes: bodyBytes) }) {
-            let taking = queues.filter { !$0.refuses(bodyBytes: bodyBytes) }
-            for queue in queues where queue.limits.deadLettersRefused && queue.refuses(bodyBytes: bodyBytes) {
-                dieRefused(record, by: queue)
+        publish.route.exchange.counters.publishIn &+= 1
+        publish.route.exchange.counters.publishOut &+= UInt64(publish.queues.count)
+        if let record = publish.message.record, !isLocal(publish) {
+            switch publisher {
+            case .client, .control: return send(record, of: publish, from: publisher)
+            case .commit, .deadLetter: return post(publish, from: publisher)
             }
-            if taking.isEmpty {
-                store.release(record)
-            } else {
-                put(record, into: taking, on: route, deliveryMode, bodyBytes, lifetime)
-            }
-            return .refused
         }
-        return put(record, into: queues, on: route, deliveryMode, bodyBytes, lifetime) ? .mustBeDurable : .settled
+        let outcome = enqueue(publish, from: publisher)
+        if case .client(let channel) = publisher { channel.registerConfirm(of: publish, outcome) }
+        return outcome
     }
 
+    /// Whether all queues of a publish are local. The route knows that, unless the topology has changed since.
+    @inline(__always)
+    func isLocal(_ publish: Publish) -> Bool {
+        !publish.route.mayLeaveNode && publish.route.version == topologyVersion || publish.queues.allSatisfy(\.isLocal)
+    }
+
+    // MARK: Other nodes and quorum queues
+
+    /// Sends a message straight to its receivers. It is lost if this node fails first, and then has no confirm.
+    private func send(_ record: RecordPosition, of publish: Publish, from publisher: Publisher) -> PublishOutcome {
+        let receivers = publish.queues.receivers
+        var local = publish
+        local.queues.removeAll { !$0.isLocal }
+        var outcome = PublishOutcome.settled
+        if !local.queues.isEmpty {
+            store.memory.retain(record)
+            outcome = enqueue(local, from: publisher)
+        }
+        let channel = publisher.channel
+        let number = channel?.registerConfirm(of: local, outcome, receivers: receivers.count)
+        for receiver in receivers {
+            switch receiver {
+            case .home(let relayed, let queues):
+                relayed.publish(record, publish.message, to: queues, from: channel, number: number)
+            case .quorum(let quorum): quorum.publish(record, publish.message, from: channel, number: number)
+            }
+        }
+        store.release(record)
+        return outcome
+    }
+
+    /// Puts a message into the outboxes of its receivers. It reaches them also if this node crashes; see `RollForward`.
+    private func post(_ publish: Publish, from publisher: Publisher) -> PublishOutcome {
+        var targets: [(outbox: TransactionOutbox, ids: [UInt64])] = []
+        // The places of the homes in `targets`. Each quorum queue has an outbox of its own.
+        var places: [UInt32: Int] = [:]
+        var local = publish
+        local.queues.removeAll { !$0.isLocal }
+        // order-free: an array
+        for queue in publish.queues {
+            switch queue.contents {
+            case .classic: break
+            case .quorum: targets.append((rollForward.outbox(for: .queue(queue.id), in: self), []))
+            case .relayed(let relayed):
+                let place = places[relayed.home] ?? targets.count
+                if place == targets.count {
+                    targets.append((rollForward.outbox(for: .home(relayed.home), in: self), []))
+                }
+                places[relayed.home] = place
+                targets[place].ids.append(queue.id)
+            }
+        }
+        local.queues += targets.map { $0.outbox.letters.queue }
+        let outcome = enqueue(local, from: publisher)
+        for (outbox, ids) in targets {
+            let letter = OutboxSlip.Letter(
+                sequence: outbox.letters.lastSequence, lifetime: publish.message.lifetime,
+                isPersistent: publish.message.isPersistent, isDeadLetter: !publisher.isClientCommit(on: publish.route),
+                targets: ids)
+            if case .commit(let end, _) = publisher {
+                end.post(letter, to: outbox, isDeadLetter: publish.route.isDeadLetter)
+            } else if let committing {
+                // A commit has caused the dead letter, and hands it over with its own messages.
+                committing.post(letter, to: outbox, isDeadLetter: true)
+            } else {
+                outbox.add(deadLetter: letter)
+            }
+        }
+        return outcome
+    }
+
+    // MARK: Local queues
+
+    @inline(__always)
+    private func enqueue(_ publish: Publish, from publisher: Publisher) -> PublishOutcome {
+        let message = publish.message
+        guard let record = message.record, !publish.queues.isEmpty else {
+            unroutable(message, from: publisher.channel)
+            return .settled
+        }
+        if publish.route.mayRefuse, !publisher.isClientCommit(on: publish.route),
+            publish.queues.contains(where: { $0.refuses(message) })
+        {
+            enqueueWhereRoom(record, of: publish)
+            return .refused
+        }
+        return put(record, message, into: publish.queues) ? .mustBeDurable : .settled
+    }
+
+    /// Some queues refuse the message, and may dead-letter it. The others take it.
+    private func enqueueWhereRoom(_ record: RecordPosition, of publish: Publish) {
+        let taking = publish.queues.filter { !$0.refuses(publish.message) }
+        publish.route.exchange.counters.publishOut &-= UInt64(publish.queues.count - taking.count)
+        // order-free: an array
+        for queue in publish.queues where queue.limits.deadLettersRefused && queue.refuses(publish.message) {
+            deadLetterRefused(record, by: queue)
+        }
+        if taking.isEmpty { store.release(record) } else { put(record, publish.message, into: taking) }
+    }
+
+    /// Returns whether the message is persistent and one of the queues is durable.
     @inline(__always) @discardableResult
-    private func put(
-        _ record: RecordPosition, into queues: [ClassicQueue], on route: Route, _ deliveryMode: UInt8, _ bodyBytes: Int,
-        _ lifetime: UInt64?
-    ) -> Bool {
-        route.exchange.counters.publishOut &+= UInt64(queues.count)
+    private func put(_ record: RecordPosition, _ message: PublishedMessage, into queues: [Queue]) -> Bool {
         if queues.count > 1 { store.memory.retain(record, by: UInt32(queues.count - 1)) }
-        let flags = deliveryMode == 2 ? QueueEntry.persistent : 0
-        let size = UInt32(clamping: bodyBytes)
-        let expiry = lifetime.map { now.advanced(milliseconds: $0).nanoseconds } ?? QueueEntry.never
+        let size = UInt32(clamping: message.bodyBytes)
+        let expiry = message.lifetime.map { now.advanced(milliseconds: $0).nanoseconds } ?? QueueEntry.never
+        if message.isPersistent, store.journal.keepsBytes { return putDurably(record, into: queues, size, expiry) }
         var mustBeDurable = false
-        guard flags == 0 || !store.journal.keepsBytes else {
-            return putDurably(record, into: queues, size, expiry)
-        }
         for queue in queues {
-            queue.enqueue(record, bodyBytes: size, flags: flags, expiry: expiry)
-            if flags != 0, queue.isDurable { mustBeDurable = true }
+            queue.enqueue(
+                record, bodyBytes: size, flags: message.isPersistent ? QueueEntry.persistent : 0, expiry: expiry)
+            if message.isPersistent, queue.isDurable { mustBeDurable = true }
         }
-        if mustBeDurable { store.pass(byteCount: bodyBytes) }
+        if mustBeDurable { store.pass(byteCount: message.bodyBytes) }
         return mustBeDurable
     }
 
-    /// Puts a persistent message into its queues and writes it down for those that are durable.
-    private func putDurably(
-        _ record: RecordPosition, into queues: [ClassicQueue], _ bodyBytes: UInt32, _ expiry: UInt64
-    ) -> Bool {
+    /// Puts a persistent message into its queues, and journals it for those that are durable.
+    private func putDurably(_ record: RecordPosition, into queues: [Queue], _ bodyBytes: UInt32, _ expiry: UInt64)
+        -> Bool
+    {
         var durable = 0
+        var hasOwnExpiries = false
         var journaled = QueueEntry.flags(journaledIn: store.openSegment())
         if MessageRecord.isChunked(store.memory.bytes(of: record)) { journaled |= QueueEntry.chunked }
         for queue in queues {
             let isDurable = queue.isDurable
             if isDurable { durable += 1 }
+            if queue.limits.messageTTL != nil { hasOwnExpiries = true }
             queue.enqueue(
-                record, bodyBytes: bodyBytes,
-                flags: isDurable ? journaled : QueueEntry.persistent, expiry: expiry)
+                record, bodyBytes: bodyBytes, flags: isDurable ? journaled : QueueEntry.persistent, expiry: expiry)
         }
         guard durable > 0 else { return false }
-        store.journal(
-            record, in: queues, durable: durable, expiry: expiry,
-            hasOwnExpiries: queues.contains { $0.limits.messageTTL != nil })
+        store.journal(record, in: queues, durable: durable, expiry: expiry, hasOwnExpiries: hasOwnExpiries)
         return true
     }
 
-    /// Carries out a publish of a transaction that commits. Queues deleted since the message was routed take nothing.
-    /// A full queue that refuses publishes takes the message too, unless it is a dead letter: these could grow it
-    /// without limit.
-    func publish(_ publish: Transaction.Publish, from publisher: Channel?, in end: TransactionEnd) {
-        // The node that handed over the message has counted it.
-        if publish.route.isRelayed { relayedCounters.publish &+= 1 }
-        let queues = publish.queues.filter { !$0.isDeleted }
-        guard queues.count == publish.queues.count || !queues.isEmpty else {
-            counters.publish &+= 1
-            publish.route.exchange.counters.publishIn &+= 1
-            if let record = publish.record { store.release(record) }
-            return
-        }
-        // Quorum queues on this node hand over their dead letters in commits without a channel.
-        let isCommitted = end.channel != nil && !publish.route.isDeadLetter
-        for queue in queues {
-            end.isAbout(to: queue)
-            end.isAboutToFill(queue, bodyBytes: publish.bodyBytes)
-        }
-        // Some of the queues may be on other nodes, or have a new leader since the message was routed: forward the
-        // message. It cannot go in circles, because this node's metadata is at least as new as the sending node's.
-        if let record = publish.record, queues.contains(where: { $0.distant != nil }) {
-            return enqueueEverywhere(
-                record, on: publish.route, to: queues, deliveryMode: publish.deliveryMode, bodyBytes: publish.bodyBytes,
-                lifetime: publish.lifetime, from: publisher, isCommitted: isCommitted
-            ) { end.post($0, to: $1, isDeadLetter: publish.route.isDeadLetter) }
-        }
-        _ = enqueue(
-            publish.record, on: publish.route, to: queues, deliveryMode: publish.deliveryMode,
-            bodyBytes: publish.bodyBytes, lifetime: publish.lifetime,
-            from: publisher, isMandatory: publish.isMandatory, isCommitted: isCommitted)
-    }
-
-    private func unroutable(_ record: RecordPosition?, _ publisher: Channel?, isMandatory: Bool) {
-        guard isMandatory, let publisher, let record else {
+    /// Returns a message that no queue takes if it is mandatory, and drops it otherwise. Its confirm follows the return
+    /// (RabbitMQ, "Publisher Confirms": "the broker will confirm once the exchange verifies a message won't route to any
+    /// queue").
+    private func unroutable(_ message: PublishedMessage, from channel: Channel?) {
+        if message.isMandatory, let channel, let record = message.record {
+            counters.returnUnroutable &+= 1
+            channel.counters.returnUnroutable &+= 1
+            channel.sendReturn(record)
+        } else {
             counters.dropUnroutable &+= 1
-            publisher?.counters.dropUnroutable &+= 1
-            if let record { store.release(record) }
-            return
+            channel?.counters.dropUnroutable &+= 1
         }
-        counters.returnUnroutable &+= 1
-        publisher.counters.returnUnroutable &+= 1
-        publisher.sendReturn(record)
-        store.release(record)
+        if let record = message.record { store.release(record) }
+    }
+}
+
+extension Queue {
+    fileprivate func refuses(_ message: PublishedMessage) -> Bool {
+        classic?.refuses(bodyBytes: message.bodyBytes) ?? false
     }
 }

@@ -10,9 +10,9 @@ struct PublishAssembly {
     let isMandatory: Bool
     private(set) var header: [UInt8]?
     private(set) var bodyBytes = 0
-    private(set) var deliveryMode: UInt8 = 0
+    private var isPersistent = false
     /// Milliseconds to live, if any.
-    private(set) var lifetime: UInt64?
+    private var lifetime: UInt64?
     /// Bytes of the body that have come.
     private(set) var received = 0
     private var record: RecordPosition?
@@ -39,7 +39,7 @@ struct PublishAssembly {
         header = Array(payload)
         // Checked against `Limits.messageBytes` before.
         bodyBytes = Int(clamping: scan.bodySize)
-        deliveryMode = scan.deliveryMode
+        isPersistent = scan.deliveryMode == 2
         let fresh = node.store.memory.allocate(
             MessageRecord.byteCount(key: key.count, header: payload.count, body: bodyBytes, isChunked: isChunked))
         write(fresh, in: node)
@@ -49,9 +49,9 @@ struct PublishAssembly {
         self.shape = shape
         guard isChunked else { return }
         // Each chunk is written to the disk while the next one comes.
-        if deliveryMode == 2, node.store.journal.keepsBytes, let route,
+        if isPersistent, node.store.journal.keepsBytes, let route,
             // A transaction also journals messages for queues on other nodes.
-            route.queues(for: payload).contains(where: { $0.isDurable && ($0.distant == nil || isTransactional) })
+            route.queues(for: payload).contains(where: { $0.isDurable && ($0.isLocal || isTransactional) })
         {
             body = node.store.bodies.register(fresh)
         }
@@ -109,8 +109,12 @@ struct PublishAssembly {
         return recordBytes + min(bodyBytes, MessageRecord.chunkCount(received) * Limits.chunkBytes)
     }
 
-    /// The record of the message, with one reference; the message must be whole.
-    func finish() -> RecordPosition? { record }
+    /// The message, once it is whole.
+    var message: PublishedMessage {
+        PublishedMessage(
+            record: record, bodyBytes: bodyBytes, isPersistent: isPersistent, lifetime: lifetime,
+            isMandatory: isMandatory)
+    }
 
     /// Frees an incomplete message.
     func abandon(in node: Node) {

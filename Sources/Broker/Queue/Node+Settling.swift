@@ -2,22 +2,12 @@ internal import Journal
 
 /// Messages that leave a queue, or come back to it.
 extension Node {
-    /// Removes all ready messages: the queue is empty at once, the memory is freed in slices.
-    func discardReady(of queue: ClassicQueue) {
-        if !queue.isDeleted {
-            queue.mirrors?.purged(queue.readyRanges) { queue.readyCount(through: $0) }
-            store.journalPurge(of: queue)
-        }
-        if queue.isDeleted { queue.dropDying() }
-        let remains = queue.takeAllReady()
-        if remains.count > 0 { later(.release(Remains(remains))) }
-    }
 
     /// Removes an acknowledged message. If no other queue has it and it is not on disk yet, its publisher is confirmed
     /// at once: a crash loses nothing (RabbitMQ, "Publisher Confirms": "when it is delivered and acknowledged"). Within
     /// a commit the publisher waits for the disk, because a crash may undo the commit with all that it has published.
     @inline(__always)
-    func acknowledge(_ entry: QueueEntry, of queue: ClassicQueue) {
+    func acknowledge(_ entry: QueueEntry, of queue: Queue) {
         guard mayConfirmEarly else { return drop(entry, of: queue) }
         if !entry.isCold, store.memory.references(to: entry.record) == 1 {
             confirmEarly(store.memory.bytes(of: entry.record))
@@ -34,31 +24,32 @@ extension Node {
 
     /// Removes a message from a queue for any other reason. Its publisher waits for the disk.
     @inline(__always)
-    func drop(_ entry: QueueEntry, of queue: ClassicQueue) {
+    func drop(_ entry: QueueEntry, of queue: Queue) {
         if !entry.isCold { MessageRecord.setPublish(0, by: 0, of: store.memory.bytes(of: entry.record)) }
         end(entry, of: queue)
     }
 
     @inline(__always)
-    private func end(_ entry: QueueEntry, of queue: ClassicQueue) {
-        if let mirrors = queue.mirrors, !entry.isRelayed { mirrors.ended(entry) }
+    private func end(_ entry: QueueEntry, of queue: Queue) {
+        if let leader = queue.mirrorLeader, !entry.isRelayed { leader.ended(entry) }
         store.end(entry, of: queue)
     }
 
     /// Notes that a message was delivered, so that it is marked as redelivered after a crash or a failover.
     @inline(__always)
-    func noteDelivered(_ entry: QueueEntry, of queue: ClassicQueue) {
-        if let mirrors = queue.mirrors { mirrors.delivered(upTo: entry.sequence) }
-        guard entry.survives, entry.sequence > queue.deliveredUpTo else { return }
-        queue.deliveredUpTo = entry.sequence
-        store.noteDeliveries(of: queue)
+    func noteDelivered(_ entry: QueueEntry, of queue: Queue) {
+        guard let classic = queue.stored else { return }
+        if let leader = classic.mirrorLeader { leader.delivered(upTo: entry.sequence) }
+        guard entry.survives, entry.sequence > classic.deliveredUpTo else { return }
+        classic.deliveredUpTo = entry.sequence
+        store.noteDeliveries(of: classic)
     }
 
     /// Settles a delivery: the message is requeued, dead-lettered or removed.
-    func settle(_ entry: QueueEntry, of queue: ClassicQueue, _ settlement: Settlement) {
-        if entry.isRelayed || queue.isForeign(entry) {
+    func settle(_ entry: QueueEntry, of queue: Queue, _ settlement: Settlement) {
+        if entry.isRelayed || queue.isStale(entry) {
             // The message is not among this node's present contents: only the reference to it is released.
-            queue.foreignUnacked -= 1
+            queue.relayedUnacked -= 1
             store.forget(entry)
         } else {
             queue.unackedCount -= 1

@@ -52,7 +52,7 @@ extension Policy {
     }
 }
 
-extension ClassicQueue {
+extension Queue {
     /// Applies a changed policy. Messages in the queue keep their expiry time, as in RabbitMQ.
     func policyChanged(to policy: Policy?) {
         let arguments = settings.arguments
@@ -61,14 +61,14 @@ extension ClassicQueue {
         // Cached routes remember whether a queue may refuse messages.
         node.topologyVersion += 1
         let target = DeadLetterTarget(arguments, policy: policy)
-        if let quorum = distant as? QuorumQueue {
+        if let quorum {
             quorum.limit(QuorumLimits(settings, limits, policy: policy, deadLetters: target), deadLetters: target)
         } else {
             deadLetterTarget = target
         }
-        guard !isRemote else { return }
-        lifetimeChanged()
-        if !dying.isEmpty { letDie() }
-        if limits.limitsLength { noteLength() }
+        guard let classic else { return }
+        classic.lifetimeChanged()
+        classic.deadLetterRejected()
+        classic.noteLength()
     }
 }

@@ -103,7 +103,7 @@ final class CompactionPass {
         node.visitUnacked(
             { [self] node, entry, queue, channel, tag in
                 guard entry.isJournaled(in: segment) else { return nil }
-                if queue.isDeleted || entry.isRelayed || queue.isForeign(entry) {
+                if queue.isDeleted || entry.isRelayed || queue.isStale(entry) {
                     // A delivery of a deleted queue does not survive a restart, nor does one from an earlier term of this
                     // node as leader: only the current leader has that message. Neither is counted any more.
                     node.store.unkeep(entry)
@@ -203,8 +203,10 @@ final class CompactionPass {
         {
             return .channel(channel, tag: held.tag)
         }
-        guard let entry = queue.entry(name.sequence), entry.isJournaled(in: location.segment) else { return nil }
-        return .queue(queue)
+        guard let stored = queue.stored, stored.entry(name.sequence)?.isJournaled(in: location.segment) == true else {
+            return nil
+        }
+        return .queue(stored)
     }
 
     /// Whether a message still has the body that a record names. A mirror that begins anew gets its messages again, and

@@ -24,7 +24,7 @@ final class Cooling {
         let kept = min(Limits.keptWarmBytes, node.configuration.warmBytesInForce / 2 / queues.count)
         for _ in 0..<min(Limits.queuesCooledPerTick, queues.count) {
             nextQueue = nextQueue < queues.count ? nextQueue : 0
-            if let queue = queues[nextQueue], queue.cool(keeping: kept, budget: &budget) { return true }
+            if queues[nextQueue]?.stored?.cool(keeping: kept, budget: &budget) == true { return true }
             nextQueue += 1
         }
         return hasMore

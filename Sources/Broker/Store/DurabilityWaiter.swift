@@ -15,9 +15,9 @@ struct DurabilityWaiter {
         /// A Raft group's records are durable.
         case raft(RaftReplica, RaftDurability)
         /// A mirror may acknowledge an operation of its leader.
-        case mirrored(MirrorCopy, session: UInt64, operation: UInt64)
+        case mirrored(Mirror, session: UInt64, operation: UInt64)
         /// The dead letter of a mirrored queue's message is on the disk.
-        case death(MirroredDeath)
+        case deadLetter(MirroredDeadLetter)
     }
 
     var position: JournalPosition
@@ -33,8 +33,8 @@ extension DurabilityWaiter.Event {
         case .commit(let end): end.durable(in: node)
         case .posted(let outbox, let number): outbox.isDurable(upTo: number)
         case .raft(let replica, let event): replica.happened(event)
-        case .mirrored(let copy, let session, let operation): copy.durable(session, operation)
-        case .death(let death): death.goOn(isDone: true)
+        case .mirrored(let mirror, let session, let operation): mirror.durable(session, operation)
+        case .deadLetter(let letter): letter.goOn(isDone: true)
         }
     }
 
@@ -47,7 +47,7 @@ extension DurabilityWaiter.Event {
             channel.sayConfirms()
         case .answer(.control(let number), _):
             node.answerControl(number, .failed(ProtocolException(.internalError, error.description)))
-        case .answer, .commit, .posted, .raft, .mirrored, .death: break
+        case .answer, .commit, .posted, .raft, .mirrored, .deadLetter: break
         }
     }
 }

@@ -6,7 +6,7 @@ extension MessageStore {
     /// `hasOwnExpiries` the record says for each queue when the message expires there.
     @inline(__always)
     func journal(
-        _ record: RecordPosition, in queues: [ClassicQueue], durable: Int, expiry: UInt64, hasOwnExpiries: Bool = false
+        _ record: RecordPosition, in queues: [Queue], durable: Int, expiry: UInt64, hasOwnExpiries: Bool = false
     ) {
         let bytes = memory.bytes(of: record)
         let shape = MessageRecord.shape(of: bytes)
@@ -21,7 +21,7 @@ extension MessageStore {
             names: hasOwnExpiries ? durable | PublishRecord.ownExpiries : durable, messageBytes: count)
         target += 16
         for queue in queues where queue.isDurable {
-            MessageName(queue: queue.id, sequence: queue.lastSequence).write(target)
+            MessageName(queue: queue.id, sequence: queue.classic?.lastSequence ?? 0).write(target)
             if hasOwnExpiries {
                 let own = wallExpiry(queue.expiry(of: expiry))
                 target.storeBytes(of: own.littleEndian, toByteOffset: MessageName.byteCount, as: UInt64.self)
@@ -48,7 +48,7 @@ extension MessageStore {
 
     /// Journals a message that does not survive a restart, so that it can leave memory. Returns its new entry; nil if
     /// this must be tried again later.
-    func spill(_ entry: QueueEntry, of queue: ClassicQueue) -> QueueEntry? {
+    func spill(_ entry: QueueEntry, of queue: Queue) -> QueueEntry? {
         // What is written only to free memory must not fill the disk.
         guard !node.isDiskShort else { return nil }
         let shape = shape(of: entry.record)
@@ -117,9 +117,10 @@ extension MessageStore {
     }
 
     /// Journals that all ready messages of a queue have ended.
-    func journalPurge(of queue: ClassicQueue) {
+    func journalPurge(of classic: ClassicQueue) {
+        let queue: Queue = classic.queue
         guard journal.keepsBytes, queue.isDurable else { return }
-        let ranges = queue.readyRanges
+        let ranges = classic.readyRanges
         guard !ranges.isEmpty else { return }
         var target = append(.settleRange, byteCount: ranges.count * 24)
         for range in ranges {
@@ -131,7 +132,7 @@ extension MessageStore {
     }
 
     /// Journals that the earlier records of a queue's messages do not count any more.
-    func journalNewBeginning(of queue: ClassicQueue) {
+    func journalNewBeginning(of queue: Queue) {
         append(.begunAnew, byteCount: 8).storeBytes(of: queue.id.littleEndian, as: UInt64.self)
     }
 

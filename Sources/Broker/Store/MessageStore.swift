@@ -41,7 +41,7 @@ final class MessageStore {
     /// Messages that have ended in this tick.
     @exclusivity(unchecked) private var ended: [MessageName] = []
     /// Queues whose highest delivered sequence has changed.
-    @exclusivity(unchecked) private var deliveredQueues: [ClassicQueue] = []
+    @exclusivity(unchecked) private var deliveredQueues: [Queue] = []
 
     // Commits of several slices.
     /// How many of them have begun and are not complete.
@@ -154,13 +154,13 @@ final class MessageStore {
 
     /// Removes a message that has left a queue for good, and journals that.
     @inline(__always)
-    func end(_ entry: QueueEntry, of queue: ClassicQueue) {
+    func end(_ entry: QueueEntry, of queue: Queue) {
         if entry.isJournaled { noteEnd(entry, queue) }
         if !entry.isCold { release(entry.record) }
     }
 
     @inline(never)
-    private func noteEnd(_ entry: QueueEntry, _ queue: ClassicQueue) {
+    private func noteEnd(_ entry: QueueEntry, _ queue: Queue) {
         unkeep(entry)
         // A deleted queue's messages end with it.
         guard !queue.isDeleted, entry.survives else { return }
@@ -188,18 +188,19 @@ final class MessageStore {
     // MARK: Deliveries
 
     /// Notes that a queue's `deliveredUpTo` has grown. After a crash its messages up to there count as redelivered.
-    func noteDeliveries(of queue: ClassicQueue) {
-        guard !queue.isDeliveryNoted else { return }
-        queue.isDeliveryNoted = true
-        deliveredQueues.append(queue)
+    func noteDeliveries(of classic: ClassicQueue) {
+        guard !classic.isDeliveryNoted else { return }
+        classic.isDeliveryNoted = true
+        deliveredQueues.append(classic.queue)
     }
 
     private func journalDeliveries() {
         guard !deliveredQueues.isEmpty else { return }
         for queue in deliveredQueues {
-            queue.isDeliveryNoted = false
-            guard queue.unackedCount > 0 || !queue.returned.isEmpty, !queue.isDeleted else { continue }
-            MessageName(queue: queue.id, sequence: queue.deliveredUpTo)
+            guard let classic = queue.stored else { continue }
+            classic.isDeliveryNoted = false
+            guard queue.unackedCount > 0 || !classic.returned.isEmpty, !queue.isDeleted else { continue }
+            MessageName(queue: queue.id, sequence: classic.deliveredUpTo)
                 .write(append(.delivered, byteCount: MessageName.byteCount))
         }
         deliveredQueues.removeAll(keepingCapacity: true)

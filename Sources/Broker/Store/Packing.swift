@@ -30,7 +30,9 @@ final class Packing {
                 var budget = Limits.sliceEntries
                 while let next = queues.first, budget > 0 {
                     budget -= 1
-                    if let queue = next, !queue.isDeleted, !queue.pack(from: &place, budget: &budget) { return false }
+                    if let queue = next, !queue.isDeleted, queue.stored?.pack(from: &place, budget: &budget) == false {
+                        return false
+                    }
                     place = PackingPlace()
                     queues.removeFirst()
                 }

@@ -326,29 +326,27 @@ extension MessageStore {
     /// Puts a queue's messages from the journal into it, or discards them without a durable queue. Returns how many
     /// there were.
     func restore(
-        _ messages: RecoveredMessages, to queue: ClassicQueue?
+        _ messages: RecoveredMessages, to queue: Queue?
     ) -> (restored: Int, discarded: Int, unreadable: Int) {
-        let queue = queue.flatMap { $0.isDurable ? $0 : nil }
+        let stored = queue?.isDurable == true ? queue?.storedOrNew() : nil
         var (restored, discarded, unreadable) = (0, 0, 0)
         // The metadata is up to date here. If another node leads the queue, this one has a mirror's copy.
-        let isCopy = queue?.isRemote == true
+        let isCopy = queue?.isLocal == false
         messages.takeRemaining { entry in
             guard isWhole(entry) else {
                 unreadable += 1
                 return forget(entry)
             }
-            guard let queue else {
+            guard let stored else {
                 discarded += 1
                 return forget(entry)
             }
             var entry = entry
             if entry.sequence <= messages.deliveredUpTo { entry.flags |= QueueEntry.redelivered }
-            if isCopy { queue.restoreCopy(entry) } else { queue.restore(entry) }
+            if isCopy { stored.restoreCopy(entry) } else { stored.restore(entry) }
             restored += 1
         }
-        if let queue {
-            queue.restored(lastSequence: messages.lastSequence, deliveredUpTo: messages.deliveredUpTo)
-        }
+        stored?.restored(lastSequence: messages.lastSequence, deliveredUpTo: messages.deliveredUpTo)
         return (restored, discarded, unreadable)
     }
 

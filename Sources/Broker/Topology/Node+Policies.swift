@@ -2,7 +2,7 @@
 /// agree on it. It is looked up when policies or objects change, never for a message.
 extension Node {
     /// The policy that counts for a queue; nil without any.
-    func effectivePolicy(of queue: ClassicQueue) -> Policy? {
+    func effectivePolicy(of queue: Queue) -> Policy? {
         queue.policyChoice.current(
             in: queue.virtualHost.policies, for: queue.name, queue.settings.isQuorum ? .quorumQueue : .classicQueue)
     }
@@ -13,7 +13,7 @@ extension Node {
     }
 
     /// A queue's policy has changed, or a new queue has one. Called on every node, once for each change.
-    func policyChanged(of queue: ClassicQueue, from old: Policy?, to new: Policy?) {
+    func policyChanged(of queue: Queue, from old: Policy?, to new: Policy?) {
         queue.policyChanged(to: new)
         cluster?.mirrors.review()
     }
@@ -25,7 +25,7 @@ extension Node {
     }
 
     /// Applies a queue's policy if it has changed.
-    func tellPolicy(to queue: ClassicQueue) {
+    func tellPolicy(to queue: Queue) {
         let (old, new) = (queue.policyChoice.told, effectivePolicy(of: queue))
         guard old != new else { return }
         queue.policyChoice.told = new

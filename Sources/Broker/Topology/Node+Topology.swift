@@ -137,10 +137,10 @@ extension Node {
     ) throws(ProtocolException) -> Answer {
         if let known = host.queues[name] {
             try checkEquivalent(known, settings)
-            known.touch()
-            return .declared(queue: name, messages: known.readyCount, consumers: known.consumers.count)
+            known.classic?.touch()
+            return .declared(queue: name, messages: known.stored?.readyCount ?? 0, consumers: known.consumers.count)
         }
-        let queue = ClassicQueue(id: topologyIndex, name: name, virtualHost: host, settings: settings, node: self)
+        let queue = Queue(id: topologyIndex, name: name, virtualHost: host, settings: settings, node: self)
         host.add(queue)
         topologyVersion += 1
         register(queue)
@@ -149,7 +149,7 @@ extension Node {
         return .declared(queue: name, messages: 0, consumers: 0)
     }
 
-    func checkEquivalent(_ queue: ClassicQueue, _ settings: QueueDefinition) throws(ProtocolException) {
+    func checkEquivalent(_ queue: Queue, _ settings: QueueDefinition) throws(ProtocolException) {
         let host = queue.virtualHost
         let current = queue.settings
         func differs(_ argument: String, _ received: String, _ current: String) -> ProtocolException {

@@ -7,7 +7,7 @@ final class Route {
     let virtualHost: VirtualHost
     let exchange: Exchange
     /// The queues; if `dependsOnHeaders`, a headers exchange on the way decides for each message instead.
-    let queues: [ClassicQueue]
+    let queues: [Queue]
     let dependsOnHeaders: Bool
     /// Whether one of the queues may refuse a message.
     let mayRefuse: Bool
@@ -22,7 +22,7 @@ final class Route {
     let isDeadLetter: Bool
 
     init(
-        key: [UInt8], virtualHost: VirtualHost, exchange: Exchange, queues: [ClassicQueue], dependsOnHeaders: Bool,
+        key: [UInt8], virtualHost: VirtualHost, exchange: Exchange, queues: [Queue], dependsOnHeaders: Bool,
         version: UInt64, isRelayed: Bool = false, isDeadLetter: Bool = false
     ) {
         self.key = key
@@ -31,8 +31,8 @@ final class Route {
         self.queues = queues
         self.dependsOnHeaders = dependsOnHeaders
         mayRefuse = dependsOnHeaders || queues.contains { $0.limits.rejectsPublishes }
-        mayLeaveNode = dependsOnHeaders || queues.contains { $0.distant != nil }
-        isMirrored = dependsOnHeaders || queues.contains { $0.mirrors != nil }
+        mayLeaveNode = dependsOnHeaders || queues.contains { !$0.isLocal }
+        isMirrored = dependsOnHeaders || queues.contains { $0.mirrorLeader != nil }
         self.version = version
         self.isRelayed = isRelayed
         self.isDeadLetter = isDeadLetter
@@ -50,8 +50,8 @@ final class Route {
 
 extension Route {
     /// The queues for a message with this content header.
-    func queues(for header: UnsafeRawBufferPointer) -> [ClassicQueue] {
-        guard dependsOnHeaders else { return isRelayed ? queues.filter { !$0.isDeleted } : queues }
+    func queues(for header: UnsafeRawBufferPointer) -> [Queue] {
+        guard dependsOnHeaders else { return queues }
         return key.withUnsafeBytes { key in
             guard let publish = PublishMethod(key: key) else { return [] }
             return virtualHost.route(from: exchange, publish.routingKey) {
@@ -75,7 +75,7 @@ struct Router {
     static let ownListMax = 1024
 
     private var recent = [Route?](repeating: nil, count: Router.slots)
-    private var sharedLists: [[ClassicQueue]] = []
+    private var sharedLists: [[Queue]] = []
     private var references = 0
     private var version: UInt64 = 0
 
@@ -113,7 +113,7 @@ struct Router {
     }
 
     /// Counts the queues of a new route, and returns them: from a shared list if they are many.
-    private mutating func counted(_ queues: [ClassicQueue]) -> [ClassicQueue] {
+    private mutating func counted(_ queues: [Queue]) -> [Queue] {
         let isLong = queues.count > Self.ownListMax
         if isLong,
             let known = sharedLists.first(where: {
@@ -142,5 +142,16 @@ struct Router {
             index += 1
         }
         return Int(truncatingIfNeeded: (hash ^ (hash >> 32)) & UInt64(slots - 1))
+    }
+}
+
+extension Node {
+    /// The route for a key as `Route.key` has it; nil without the exchange.
+    func route(_ key: [UInt8], in host: VirtualHost) -> Route? {
+        key.withUnsafeBytes { key in
+            PublishMethod(key: key).flatMap {
+                router.route(key: key, exchange: $0.exchange, routingKey: $0.routingKey, in: host, node: self)
+            }
+        }
     }
 }

@@ -6,7 +6,7 @@ final class VirtualHost {
     /// Whether it holds the node's own queues, which no client can use.
     var isInternal: Bool { name.isEmpty }
     private(set) var exchanges = NameTable<Exchange>()
-    private(set) var queues = NameTable<ClassicQueue>()
+    private(set) var queues = NameTable<Queue>()
     var policies = Policies()
 
     /// A virtual host with the exchanges that each one has (AMQP 0-9-1 §3.1.3).
@@ -27,7 +27,7 @@ final class VirtualHost {
     private var incoming: [Destination: [(source: Exchange, binding: Binding)]] = [:]
 
     func add(_ exchange: Exchange) { exchanges[exchange.name] = exchange }
-    func add(_ queue: ClassicQueue) { queues[queue.name] = queue }
+    func add(_ queue: Queue) { queues[queue.name] = queue }
 
     /// Breaks the references between the vhost and its queues when the node ends.
     func dissolve() { queues.removeAll() }
@@ -96,8 +96,8 @@ final class VirtualHost {
     /// `headers` is called at most once, if a headers exchange is on the way; `usedHeaders` says whether it was.
     func route(
         from exchange: Exchange, _ routingKey: UnsafeRawBufferPointer, headers: () -> FieldTable?
-    ) -> (queues: [ClassicQueue], usedHeaders: Bool) {
-        var found: [ClassicQueue] = []
+    ) -> (queues: [Queue], usedHeaders: Bool) {
+        var found: [Queue] = []
         var seenQueues: Set<UInt64> = []
         var seenExchanges: Set<ObjectIdentifier> = [ObjectIdentifier(exchange)]
         var waiting = [exchange]

@@ -22,12 +22,12 @@ extension Channel {
         var bytes: [ObjectIdentifier: Int] = [:]
         // The sending node has checked the transactions that it hands over.
         for publish in ending.publishes where publish.route.mayLeaveNode && !publish.route.isRelayed {
-            guard let record = publish.record else { continue }
+            guard let record = publish.message.record else { continue }
             // order-free: an array
-            for queue in publish.queues where queue.distant != nil {
+            for queue in publish.queues where !queue.isLocal {
                 slipBytes += OutboxSlip.letterBytes + OutboxSlip.queueBytes
                 guard queue.settings.isQuorum else { continue }
-                let size = node.store.shape(of: record).bodyOffset + publish.bodyBytes
+                let size = node.store.shape(of: record).bodyOffset + publish.message.bodyBytes
                 let sum = bytes[ObjectIdentifier(queue), default: 0] + size
                 bytes[ObjectIdentifier(queue)] = sum
                 guard sum > Limits.quorumTransactionBytes else { continue }

@@ -65,7 +65,7 @@ final class RollForward {
     /// Removes the empty outbox of a deleted quorum queue.
     func remove(_ outbox: TransactionOutbox) {
         outboxes[outbox.participant] = nil
-        for queue in [outbox.letters, outbox.slips] { _ = outbox.node.retire(queue) }
+        for queue in outbox.queues { _ = outbox.node.retire(queue) }
     }
 
     func inbox(of origin: UInt32, in node: Node) -> TransactionInbox {
@@ -85,10 +85,11 @@ final class RollForward {
 
     private func queue(_ purpose: Purpose, of participant: Participant, in node: Node) -> ClassicQueue {
         let id = Self.id(purpose, of: participant)
-        let queue = ClassicQueue(
+        let queue = Queue(
             id: id, name: "", virtualHost: host, settings: QueueDefinition(isDurable: true), node: node)
         node.keepUnlisted(queue)
-        return queue
+        guard let classic = queue.classic else { preconditionFailure("a queue without a home is local") }
+        return classic
     }
 
     /// Writes the slips of this tick's dead letters.
@@ -165,14 +166,15 @@ final class RollForward {
 
 extension Node {
     /// Puts bytes into an internal queue as a message, and writes them to the journal.
-    func keep(_ bytes: [UInt8], in queue: ClassicQueue, as sequence: UInt64) {
+    func keep(_ bytes: [UInt8], in classic: ClassicQueue, as sequence: UInt64) {
+        let queue: Queue = classic.queue
         let nothing = UnsafeRawBufferPointer(start: nil, count: 0)
         let record = store.memory.allocate(
             MessageRecord.byteCount(key: 0, header: 0, body: bytes.count, isChunked: false))
         let target = MessageRecord.begin(
             store.memory.bytes(of: record), key: nothing, header: nothing, bodyBytes: bytes.count, isChunked: false)
         bytes.withUnsafeBytes { if let start = $0.baseAddress { target.copyMemory(from: start, byteCount: $0.count) } }
-        queue.lastSequence = sequence - 1
+        classic.lastSequence = sequence - 1
         let flags =
             store.journal.keepsBytes ? QueueEntry.flags(journaledIn: store.openSegment()) : QueueEntry.persistent
         queue.enqueue(

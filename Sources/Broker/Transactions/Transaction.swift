@@ -6,18 +6,6 @@ internal import Journal
 /// Publishes are routed when they come and reach their queues with the commit; acknowledgements and rejects are checked
 /// when they come and take effect with the commit.
 struct Transaction {
-    /// A message on its way into the queues that it was routed to.
-    struct Publish {
-        /// Carries one reference; nil if no queue takes the message and it need not be returned.
-        let record: RecordPosition?
-        let route: Route
-        var queues: [ClassicQueue]
-        let deliveryMode: UInt8
-        let bodyBytes: Int
-        let lifetime: UInt64?
-        let isMandatory: Bool
-    }
-
     var publishes: [Publish] = []
     /// Memory of the client's messages and of the largest one, in bytes.
     var messageBytes = 0
@@ -33,8 +21,8 @@ struct Transaction {
     mutating func add(_ publish: Publish, in node: Node) {
         publishes.append(publish)
         copies += publish.queues.count
-        guard let record = publish.record else { return }
-        let size = node.store.shape(of: record).bodyOffset + publish.bodyBytes
+        guard let record = publish.message.record else { return }
+        let size = node.store.shape(of: record).bodyOffset + publish.message.bodyBytes
         messageBytes += size
         largestMessage = max(largestMessage, size)
     }
@@ -82,19 +70,19 @@ final class TransactionEnd: CommitWaiter {
     private var away: [(delivery: UnackedDelivery, settlement: Settlement)] = []
     private var nextAway = 0
     /// The queues of those deliveries, to commit at the end.
-    private var distant: [any DistantQueue] = []
+    private var distant: [Queue] = []
     /// Whether those settlements are sent, or the commit is given up.
     private var hasSettledAway = false
     /// If the client's channel has ended: its channels on relays, which stay open for those settlements.
     private var kept: [(relay: Relay, channel: RelayChannel)] = []
     /// Unroutable messages to return to the client when the rest is durable.
-    private var returns: ArraySlice<Transaction.Publish> = []
+    private var returns: ArraySlice<Publish> = []
     /// Mirrored queues led by this node that the commit changes; see `MirrorLeader.holdBack`.
     private var heldBack: [MirrorLeader] = []
     /// Mirrored queues led by this node that already have messages of these transactions, from an earlier attempt.
     private var changedBefore: [MirrorLeader] = []
     /// If the commit takes several ticks: the queues on this node that it has put messages into.
-    private var filled: [ClassicQueue] = []
+    private var filled: [Queue] = []
     /// Parts that other nodes, quorum queues or mirrors have not completed yet.
     private var awaited = 0
     /// The node that handed over these transactions; nil for a client's.
@@ -166,7 +154,7 @@ final class TransactionEnd: CommitWaiter {
         guard isWhole else { return isParked }
         if let number {
             node.store.closeCommit(number)
-            for queue in filled { queue.committed(number) }
+            for queue in filled { queue.stored?.committed(number) }
             filled = []
         }
         node.store.journalEnds()
@@ -194,7 +182,7 @@ final class TransactionEnd: CommitWaiter {
         let given = transaction
         transaction = Transaction()
         letGo()
-        for publish in given.publishes { if let record = publish.record { node.store.release(record) } }
+        for publish in given.publishes { if let record = publish.message.record { node.store.release(record) } }
         guard let channel = openChannel(in: node), case .ending(let expected)? = channel.waiting, expected === self
         else {
             // order-free: an array
@@ -217,11 +205,11 @@ final class TransactionEnd: CommitWaiter {
     /// Whether the commit may take more than one tick.
     private var mayTakeSeveralTicks: Bool {
         let size = transaction.publishes.reduce(transaction.settlements.count) { $0 + max(1, $1.queues.count) }
-        return size > Limits.sliceEntries || transaction.settlements.contains(where: isDeath)
+        return size > Limits.sliceEntries || transaction.settlements.contains(where: isDeadLetter)
     }
 
     /// Whether a settlement dead-letters its message, for which the tick may have no budget left.
-    private func isDeath(_ settled: (delivery: UnackedDelivery, settlement: Settlement)) -> Bool {
+    private func isDeadLetter(_ settled: (delivery: UnackedDelivery, settlement: Settlement)) -> Bool {
         settled.settlement == .discard && settled.delivery.queue.takeUnretainedValue().deadLetters != nil
     }
 
@@ -293,15 +281,15 @@ final class TransactionEnd: CommitWaiter {
         #if PLANTED_FAULTS
             if node.plantedFault == .forgetTransactions { return }
         #endif
-        var moved: [Transaction.Publish] = []
+        var moved: [Publish] = []
         for var publish in transaction.publishes.prefix(last.publishes) {
             // The mirrors may lack the message. If one of them took over now, it would be lost.
-            for case let leader? in publish.queues.map(\.mirrors)
+            for case let leader? in publish.queues.map(\.mirrorLeader)
             where !changedBefore.contains(where: { $0 === leader }) { changedBefore.append(leader) }
-            publish.queues.removeAll { $0.distant == nil }
+            publish.queues.removeAll { $0.isLocal }
             if publish.route.isDeadLetter, !publish.queues.isEmpty {
                 moved.append(publish)
-            } else if let record = publish.record {
+            } else if let record = publish.message.record {
                 node.store.release(record)
             }
         }
@@ -329,15 +317,15 @@ final class TransactionEnd: CommitWaiter {
     }
 
     /// The commit is about to change a queue on this node.
-    func isAbout(to queue: ClassicQueue) {
-        guard let leader = queue.mirrors, leader.holdBack(for: self) else { return }
+    func isAbout(to queue: Queue) {
+        guard let leader = queue.mirrorLeader, leader.holdBack(for: self) else { return }
         heldBack.append(leader)
     }
 
     /// The commit is about to put a message into a queue.
-    func isAboutToFill(_ queue: ClassicQueue, bodyBytes: Int) {
-        guard let number, queue.distant == nil,
-            queue.openCommits.add(queue.lastSequence + 1, bodyBytes: bodyBytes, of: number)
+    func isAboutToFill(_ queue: Queue, bodyBytes: Int) {
+        guard let number, let classic = queue.classic,
+            classic.openCommits.add(classic.lastSequence + 1, bodyBytes: bodyBytes, of: number)
         else { return }
         filled.append(queue)
     }
@@ -350,7 +338,7 @@ final class TransactionEnd: CommitWaiter {
     }
 
     /// The commit has dead-lettered a message of a mirrored queue: it waits until the mirrors have dropped the message.
-    func awaitDeath() { awaited += 1 }
+    func awaitMirroredDeadLetter() { awaited += 1 }
 
     /// A part has failed, or its outcome is unknown.
     func noteIncomplete() { isIncomplete = true }
@@ -365,7 +353,7 @@ final class TransactionEnd: CommitWaiter {
                 channel.heldEnd = self
                 return true
             }
-            node.publish(returns.removeFirst(), from: channel, in: self)
+            carryOut(returns.removeFirst(), from: channel, in: node)
         }
         guard returns.isEmpty else { return false }
         let end = min(away.count, nextAway + Limits.sliceEntries)
@@ -382,7 +370,7 @@ final class TransactionEnd: CommitWaiter {
                 channel.conclude(settlement, of: held)
                 continue
             }
-            if let stand = queue.distant, !distant.contains(where: { $0 === stand }) { distant.append(stand) }
+            if !queue.isLocal, !distant.contains(where: { $0 === queue }) { distant.append(queue) }
             channel.apply(settlement, to: held)
         }
         nextAway = end
@@ -396,7 +384,7 @@ final class TransactionEnd: CommitWaiter {
     }
 
     /// A part that the commit waited for is done, or may be lost.
-    func distantEnded(isDone: Bool, in node: Node) {
+    func partEnded(isDone: Bool, in node: Node) {
         awaited -= 1
         if !isDone { isIncomplete = true }
         finish(in: node)
@@ -427,14 +415,14 @@ final class TransactionEnd: CommitWaiter {
         let entry = entry(of: delivery, in: node)
         let queue = delivery.queue.takeUnretainedValue()
         // Only the current leader dead-letters a message, and after a change of leaders the journal here may lack it.
-        guard !entry.isRelayed, !queue.isForeign(entry) else { return true }
+        guard let classic = queue.classic, !entry.isRelayed, !queue.isStale(entry) else { return true }
         guard entry.isCold else {
             return node.store.bodies.hasChunks(of: entry.record) { [self] in $0.later(.endTransaction(self)) }
         }
-        node.store.fetch(queue.pieces(of: [entry])) { [self] fetch, node in
+        classic.fetch([entry]) { [self] fetch in
             // The channel may have ended meanwhile, and compaction may have moved the message.
             let known = self.entry(of: transaction.settlements[nextSettlement].delivery, in: node)
-            if known.isCold, known.location == entry.location, let warm = queue.warmed(known, from: fetch, 0) {
+            if known.isCold, known.location == entry.location, let warm = classic.warmed(known, from: fetch, 0) {
                 transaction.settlements[nextSettlement].delivery.entry = warm
                 if let channel = openChannel(in: node) { _ = channel.unacked.update(delivery.tag) { _ in warm } }
             }
@@ -448,6 +436,30 @@ final class TransactionEnd: CommitWaiter {
         openChannel(in: node).flatMap { $0.unacked.entry(delivery.tag) } ?? delivery.entry
     }
 
+    /// Carries out a publish. Queues that were deleted since it was routed take nothing.
+    ///
+    /// A queue may have a new leader by now, and the message goes on to that node. It cannot go in circles, because this
+    /// node's metadata is at least as new as the sending node's.
+    private func carryOut(_ publish: Publish, from channel: Channel?, in node: Node) {
+        // The node that handed over the message has counted it.
+        if publish.route.isRelayed { node.relayedCounters.publish &+= 1 }
+        var present = publish
+        present.queues.removeAll(where: \.isDeleted)
+        guard present.queues.count == publish.queues.count || !present.queues.isEmpty else {
+            // The message was routable, so it is neither returned nor counted as dropped.
+            node.counters.publish &+= 1
+            publish.route.exchange.counters.publishIn &+= 1
+            if let record = publish.message.record { node.store.release(record) }
+            return
+        }
+        // order-free: an array
+        for queue in present.queues {
+            isAbout(to: queue)
+            isAboutToFill(queue, bodyBytes: publish.message.bodyBytes)
+        }
+        node.publish(present, from: .commit(self, channel))
+    }
+
     /// Does one slice; returns whether that was the last.
     private func carryOut(in node: Node) -> Bool {
         // Nil if the channel is closed. It has then given back its deliveries, except those that a commit settles.
@@ -458,20 +470,20 @@ final class TransactionEnd: CommitWaiter {
             let publish = transaction.publishes[nextPublish]
             nextPublish += 1
             budget -= max(1, publish.queues.count)
-            if isCommit, publish.isMandatory, publish.queues.isEmpty {
+            if isCommit, publish.message.isMandatory, publish.queues.isEmpty {
                 returns.append(publish)
             } else if isCommit {
-                node.publish(publish, from: channel, in: self)
-            } else if let record = publish.record {
+                carryOut(publish, from: channel, in: node)
+            } else if let record = publish.message.record {
                 node.store.release(record)
             }
         }
         while nextSettlement < transaction.settlements.count {
             guard budget > 0 else { return false }
-            if isCommit, isDeath(transaction.settlements[nextSettlement]) {
+            if isCommit, isDeadLetter(transaction.settlements[nextSettlement]) {
                 // The message itself may be from a commit that is not complete.
                 let held = transaction.settlements[nextSettlement].delivery
-                let isCommitted = held.queue.takeUnretainedValue().isCommitted(held.entry)
+                let isCommitted = held.queue.takeUnretainedValue().classic?.isCommitted(held.entry) ?? true
                 if node.deadLetters.isTickFull || !isCommitted, !node.isShuttingDown { return false }
                 isParked = !isNextInMemory(in: node)
                 if isParked { return false }
@@ -485,7 +497,7 @@ final class TransactionEnd: CommitWaiter {
                 continue
             }
             let queue = delivery.queue.takeUnretainedValue()
-            if queue.distant != nil {
+            if !queue.isLocal {
                 away.append((delivery, settlement))
                 continue
             }

@@ -30,7 +30,7 @@ final class TransactionInbox {
     func write(_ transaction: UInt64, in node: Node) {
         guard transaction > mark else { return }
         node.keep([], in: marks, as: transaction)
-        while marks.readyCount > 1, let former = marks.removeFirst() { node.drop(former, of: marks) }
+        while marks.readyCount > 1, let former = marks.removeFirst() { node.drop(former, of: marks.queue) }
     }
 
     /// The commit that was under way is durable.

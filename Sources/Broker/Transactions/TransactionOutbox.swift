@@ -27,6 +27,8 @@ final class TransactionOutbox: CommitWaiter {
     let participant: RollForward.Participant
     let letters: ClassicQueue
     let slips: ClassicQueue
+    /// Keeps the two queues alive: their contents do not.
+    let queues: [Queue]
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
     /// Whether this outbox is in the list of those with work.
@@ -62,6 +64,7 @@ final class TransactionOutbox: CommitWaiter {
         self.participant = participant
         self.letters = letters
         self.slips = slips
+        queues = [letters.queue, slips.queue]
         self.node = node
     }
 
@@ -208,16 +211,9 @@ final class TransactionOutbox: CommitWaiter {
             bytes += Int(queue.ready[place].bodyBytes)
         }
         isFetching = true
-        node.store.fetch(queue.pieces(of: asked)) { [self] fetch, node in
+        queue.fetch(asked) { [self] fetch in
             isFetching = false
-            for (index, known) in asked.enumerated() {
-                let isWarm = queue.update(known.sequence) { entry in
-                    // Compaction may have moved the message.
-                    guard entry.isCold, entry.location == known.location else { return nil }
-                    return queue.warmed(entry, from: fetch, index)
-                }
-                if isWarm { queue.coldReady -= 1 }
-            }
+            for (index, known) in asked.enumerated() { queue.warm(known, from: fetch, index) }
             node.rollForward.note(self)
         }
     }
@@ -276,7 +272,7 @@ final class TransactionOutbox: CommitWaiter {
             left.append(posted.end)
             return true
         }
-        for end in left { end.distantEnded(isDone: false, in: node) }
+        for end in left { end.partEnded(isDone: false, in: node) }
     }
 
     /// Whether a transaction has a message for a queue that this home led when it was committed and does not lead now.
@@ -289,7 +285,7 @@ final class TransactionOutbox: CommitWaiter {
     }
 
     /// The participant has answered: `isDone` if all that it was sent is durable there.
-    func distantEnded(isDone: Bool, in node: Node) {
+    func partEnded(isDone: Bool, in node: Node) {
         guard case .sent = phase else { return }
         guard isDone else { return lost() }
         isTaken()
@@ -307,7 +303,7 @@ final class TransactionOutbox: CommitWaiter {
         let count = waiting.firstIndex { $0.transaction > last } ?? waiting.count
         let ends = waiting.prefix(count)
         waiting.removeFirst(count)
-        for posted in ends where posted.isAwaited { posted.end.distantEnded(isDone: true, in: node) }
+        for posted in ends where posted.isAwaited { posted.end.partEnded(isDone: true, in: node) }
     }
 
     /// Removes the messages that have been sent, in slices.
@@ -332,6 +328,6 @@ final class TransactionOutbox: CommitWaiter {
     }
 
     private func dropFirst(of queue: ClassicQueue) {
-        if let entry = queue.removeFirst() { node.drop(entry, of: queue) }
+        if let entry = queue.removeFirst() { node.drop(entry, of: queue.queue) }
     }
 }

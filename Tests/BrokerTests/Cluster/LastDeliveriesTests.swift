@@ -19,7 +19,7 @@ struct LastDeliveriesTests {
         client.fillTransport()
         for body in sent { owner.publish(body, to: "", key: "q", persistent: false, 1) }
         cluster.run(20)
-        #expect(try cluster.queue("q", on: 1).readyCount == 0)
+        #expect(try cluster.queue("q", on: 1).storedReadyCount == 0)
         return client
     }
 
@@ -69,7 +69,7 @@ struct LastDeliveriesTests {
         let long = ["a", "b"].map { String(repeating: $0, count: 200_000) }
         for body in long + ["end"] { owner.publish(body, to: "", key: "q", persistent: false, 1) }
         cluster.run(50)
-        #expect(try cluster.queue("q", on: 1).readyCount == 0)
+        #expect(try cluster.queue("q", on: 1).storedReadyCount == 0)
         cluster.crash(1)
         #expect(cluster.run { (try? cluster.queues(2).isEmpty) == true })
         client.drainTransport()
@@ -93,7 +93,7 @@ struct LastDeliveriesTests {
         cluster.run(20)
         owner.publish("last", to: "", key: "other", persistent: false, 1)
         cluster.run(20)
-        #expect(try cluster.queue("other", on: 1).readyCount == 0)
+        #expect(try cluster.queue("other", on: 1).storedReadyCount == 0)
         cluster.crash(1)
         cluster.run(20)
         client.drainTransport()

@@ -25,7 +25,7 @@ struct MetadataTests {
         for number in 1...3 {
             let homes = try (1...3).map { try #require(cluster.node(number).virtualHosts["/"]?.queues["q\($0)"]) }
             #expect(homes.map { $0.settings.home?.node } == [1, 2, 3])
-            #expect(homes.map(\.isRemote) == [1, 2, 3].map { $0 != number })
+            #expect(homes.map(\.isLocal) == [1, 2, 3].map { $0 == number })
         }
     }
 

@@ -27,7 +27,7 @@ struct RemoteFlowTests {
         client.publish(body, to: "q", 1)
         #expect(cluster.run { client.confirmed.acks == [1] })
         let queue = try cluster.queue("q", on: 1)
-        #expect(queue.readyCount == 1 && queue.readyBytes == size)
+        #expect(queue.storedReadyCount == 1 && queue.classic?.readyBytes == size)
         #expect(cluster.ask(client, BasicConsume(queue: "q")) == "basic.consume-ok")
         #expect(cluster.run { client.bodyBytes == size })
         var received: [UInt8] = []
@@ -59,7 +59,7 @@ struct RemoteFlowTests {
         #expect(try cluster.node(2).store.memory.occupiedBytes < 2 * underWay)
         #expect(cluster.ask(quick, BasicConsume(queue: "q")) == "basic.consume-ok")
         #expect(cluster.run { quick.deliveries.count == count - queue.unackedCount + quick.deliveries.count })
-        #expect(cluster.run { queue.readyCount == 0 })
+        #expect(cluster.run { queue.storedReadyCount == 0 })
         slow.drainTransport()
         #expect(cluster.run { slow.deliveries.count + quick.deliveries.count == count })
         for client in [slow, quick] { client.send(BasicAck(deliveryTag: 0, multiple: true), 1) }
@@ -213,6 +213,6 @@ struct RemoteFlowTests {
         let home = try cluster.node(1)
         for _ in 0..<10 { _ = home.tick(now: cluster.now) }
         #expect(!home.tick(now: cluster.now).hasMore)
-        #expect(cluster.run { (try? cluster.queue("q", on: 1).readyCount) == 1 })
+        #expect(cluster.run { (try? cluster.queue("q", on: 1).storedReadyCount) == 1 })
     }
 }

@@ -24,7 +24,7 @@ struct RemoteQueueTests {
         #expect(queue.unackedCount == 1 && queue.consumers.count == 1)
         consumer.send(BasicAck(deliveryTag: 1), 1)
         #expect(cluster.run { queue.unackedCount == 0 })
-        #expect(queue.readyCount == 0 && queue.counters.publish == 1 && queue.counters.ack == 1)
+        #expect(queue.storedReadyCount == 0 && queue.counters.publish == 1 && queue.counters.ack == 1)
     }
 
     @Test("a client that declares a queue while its predecessor on another node still dead-letters gets a new one")
@@ -48,7 +48,7 @@ struct RemoteQueueTests {
         #expect(cluster.run { client.names == ["queue.declare-ok"] })
         cluster.run(100)
         #expect(try cluster.queue("q", on: 2).home?.node == 2)
-        #expect(try cluster.queue("dead", on: 1).readyCount == 500)
+        #expect(try cluster.queue("dead", on: 1).storedReadyCount == 500)
     }
 
     @Test("a publish is confirmed only when its queue's node has it on disk")
@@ -185,18 +185,18 @@ struct RemoteQueueTests {
         cluster.run(50)
         #expect(client.bodies.isEmpty)
         let queue = try cluster.queue("q", on: 1)
-        #expect(queue.readyCount == 1 && queue.unackedCount == 1 && queue.consumers.count == 0)
+        #expect(queue.storedReadyCount == 1 && queue.unackedCount == 1 && queue.consumers.count == 0)
         // The tag may be used again.
         #expect(cluster.ask(client, BasicConsume(queue: "q", consumerTag: "c")) == "basic.consume-ok")
         #expect(cluster.run { client.bodies == ["m2"] })
         #expect(cluster.ask(client, ChannelClose(replyCode: 200)) == "channel.close-ok")
-        #expect(cluster.run { queue.readyCount == 2 && queue.unackedCount == 0 })
+        #expect(cluster.run { queue.storedReadyCount == 2 && queue.unackedCount == 0 })
         client.send(ChannelOpen(), 1)
         cluster.run(1)
         #expect(cluster.drain(client, "q", acking: false) == ["m1", "m2"])
         #expect(cluster.run { queue.unackedCount == 2 })
         client.connection.transportClosed()
-        #expect(cluster.run { queue.readyCount == 2 && queue.unackedCount == 0 })
+        #expect(cluster.run { queue.storedReadyCount == 2 && queue.unackedCount == 0 })
         let relays = try cluster.node(1).connections.values.filter(\.isRelay)
         #expect(relays.isEmpty)
     }
@@ -216,7 +216,7 @@ struct RemoteQueueTests {
         client.publish("last", to: "", key: "q", persistent: false, 1)
         client.send(ConnectionClose(replyCode: 200), 0)
         let queue = try cluster.queue("q", on: 1)
-        #expect(cluster.run { queue.unackedCount == 0 && queue.readyCount == 3 })
+        #expect(cluster.run { queue.unackedCount == 0 && queue.storedReadyCount == 3 })
         #expect(cluster.drain(owner, "q").reduce(0) { $0 + $1.count } == 2 + 3_000_000 + 4)
         #expect(cluster.run { (try? cluster.node(1).connections.count) == 1 })
         #expect(try cluster.node(2).cluster?.relays.own.isEmpty == true)
@@ -268,8 +268,8 @@ struct RemoteQueueTests {
         #expect(cluster.run { publisher.confirmed.acks.count + publisher.confirmed.nacks.count == 4 })
         #expect(publisher.confirmed.acks == [1, 2] && publisher.confirmed.nacks == [3, 4])
         for number in 1...3 {
-            #expect(try cluster.queue("r\(number)", on: number).readyCount == 4)
-            #expect(try cluster.queue("q\(number)", on: number).readyCount == (number == 3 ? 2 : 4))
+            #expect(try cluster.queue("r\(number)", on: number).storedReadyCount == 4)
+            #expect(try cluster.queue("q\(number)", on: number).storedReadyCount == (number == 3 ? 2 : 4))
         }
     }
 

@@ -66,6 +66,6 @@ struct RemoteShortageTests {
         cluster.run(200)
         for _ in 0..<60 { client.publish(body, to: "q", 1) }
         #expect(cluster.ask(client, TxCommit()) == "tx.commit-ok")
-        #expect(try cluster.queue("q", on: 1).readyCount == 220)
+        #expect(try cluster.queue("q", on: 1).storedReadyCount == 220)
     }
 }

@@ -24,15 +24,15 @@ struct RemoteTransactionTests {
         for name in ["q1", "q2"] { client.publish("in \(name)", to: "", key: name, persistent: true, 1) }
         cluster.run(50)
         let (far, near) = try (cluster.queue("q1", on: 1), cluster.queue("q2", on: 2))
-        #expect(far.readyCount == 0 && near.readyCount == 0)
+        #expect(far.storedReadyCount == 0 && near.storedReadyCount == 0)
         #expect(cluster.ask(client, TxCommit()) == "tx.commit-ok")
-        #expect(far.readyCount == 1 && near.readyCount == 1)
+        #expect(far.storedReadyCount == 1 && near.storedReadyCount == 1)
         #expect(cluster.ask(client, BasicGet(queue: "q1")) == "basic.get-ok")
         cluster.run(10)
         client.send(BasicAck(deliveryTag: 1), 1)
         client.publish("never", to: "", key: "q1", persistent: true, 1)
         #expect(cluster.ask(client, TxRollback()) == "tx.rollback-ok")
-        #expect(far.unackedCount == 1 && far.readyCount == 0)
+        #expect(far.unackedCount == 1 && far.storedReadyCount == 0)
         client.send(BasicAck(deliveryTag: 1), 1)
         cluster.run(50)
         #expect(far.unackedCount == 1)
@@ -61,7 +61,7 @@ struct RemoteTransactionTests {
         client.connection.transportClosed()
         cluster.run(200)
         let (far, near) = try (cluster.queue("q1", on: 1), cluster.queue("q2", on: 2))
-        #expect(far.readyCount == 0 && far.unackedCount == 0 && near.readyCount == 1)
+        #expect(far.storedReadyCount == 0 && far.unackedCount == 0 && near.storedReadyCount == 1)
         #expect(try cluster.node(2).cluster?.relays.own.isEmpty == true)
     }
 
@@ -88,19 +88,20 @@ struct RemoteTransactionTests {
         #expect(
             cluster.ask(owner, QueueDeclare(queue: "full", durable: true, arguments: refusing)) == "queue.declare-ok")
         let client = try cluster.client(2)
-        let dying: FieldTable = [
+        let rejected: FieldTable = [
             "x-message-ttl": .int32(1), "x-dead-letter-exchange": .string(""),
             "x-dead-letter-routing-key": .string("full"),
         ]
         #expect(
-            cluster.ask(client, QueueDeclare(queue: "dying", durable: true, arguments: dying)) == "queue.declare-ok")
+            cluster.ask(client, QueueDeclare(queue: "rejected", durable: true, arguments: rejected))
+                == "queue.declare-ok")
         #expect(cluster.settle())
         #expect(cluster.ask(client, TxSelect()) == "tx.select-ok")
         for number in 1...3 { client.publish("\(number)", to: "", key: "full", persistent: true, 1) }
         #expect(cluster.ask(client, TxCommit()) == "tx.commit-ok")
-        try cluster.client(2).publish("dead", to: "", key: "dying", persistent: true, 1)
+        try cluster.client(2).publish("dead", to: "", key: "rejected", persistent: true, 1)
         cluster.run(200)
-        #expect(try cluster.queue("dying", on: 2).readyCount == 0 && cluster.isRolledForward)
+        #expect(try cluster.queue("rejected", on: 2).storedReadyCount == 0 && cluster.isRolledForward)
         #expect(cluster.drain(owner, "full") == ["1", "2", "3"])
     }
 
@@ -114,10 +115,10 @@ struct RemoteTransactionTests {
         cluster.run(10)
         #expect(cluster.ask(client, BasicRecover(requeue: true)) == "basic.recover-ok")
         let queue = try cluster.queue("q1", on: 1)
-        #expect(cluster.run { queue.readyCount == 1 && queue.unackedCount == 0 })
+        #expect(cluster.run { queue.storedReadyCount == 1 && queue.unackedCount == 0 })
         client.publish("n", to: "", key: "q1", persistent: true, 1)
         #expect(cluster.ask(client, TxCommit()) == "tx.commit-ok")
-        #expect(queue.readyCount == 2)
+        #expect(queue.storedReadyCount == 2)
     }
 
     @Test("a commit is durable on every node when it is answered")
@@ -130,7 +131,7 @@ struct RemoteTransactionTests {
         for number in 1...2 { cluster.crash(number) }
         for number in 1...2 { try cluster.start(number) }
         #expect(cluster.settle())
-        for number in 1...2 { #expect(try cluster.queue("q\(number)", on: number).readyCount == 15) }
+        for number in 1...2 { #expect(try cluster.queue("q\(number)", on: number).storedReadyCount == 15) }
     }
 
     @Test("a transaction whose queue's node goes is committed when that is back, and not before", arguments: 0..<8)
@@ -149,7 +150,7 @@ struct RemoteTransactionTests {
         try cluster.start(1)
         #expect(cluster.settle())
         #expect(cluster.run { client.names == ["tx.commit-ok"] })
-        #expect(try cluster.queue("q1", on: 1).readyCount == 1)
+        #expect(try cluster.queue("q1", on: 1).storedReadyCount == 1)
     }
 
     @Test("an acknowledgement in a transaction that the queue's node has forgotten fails the commit")
@@ -165,7 +166,7 @@ struct RemoteTransactionTests {
         try cluster.start(1)
         #expect(cluster.settle())
         #expect(cluster.ask(client, TxCommit()) == "channel.close")
-        #expect(try cluster.queue("q1", on: 1).readyCount == 1)
+        #expect(try cluster.queue("q1", on: 1).storedReadyCount == 1)
     }
 
     @Test("a channel whose commit fails goes on after its close, whatever it had asked for meanwhile")

@@ -5,7 +5,7 @@ import Testing
 
 extension TestCluster {
     /// A node's object for a queue in "/".
-    func queue(_ name: String, on number: Int) throws -> ClassicQueue {
+    func queue(_ name: String, on number: Int) throws -> Queue {
         try #require(node(number).virtualHosts["/"]?.queues[name])
     }
 

@@ -40,7 +40,7 @@ import Testing
         client.tick()
     }
 
-    private func queue(_ name: String, of node: Node) throws -> ClassicQueue {
+    private func queue(_ name: String, of node: Node) throws -> Queue {
         try #require(node.virtualHosts["/"]?.queues[name])
     }
 
@@ -87,7 +87,7 @@ import Testing
         }
         client.tick()
         let queue = try queue("q", of: node)
-        #expect(queue.consumers.isEmpty && queue.roundLength <= 65)
+        #expect(queue.consumers.isEmpty && queue.classic?.rotation.count ?? .max <= 65)
     }
 }
 

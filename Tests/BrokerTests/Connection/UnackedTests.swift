@@ -5,11 +5,11 @@ import Testing
 
 @Suite("A channel's unacknowledged deliveries")
 struct UnackedTests {
-    private let queue: ClassicQueue
+    private let queue: Queue
 
     init() throws {
         let node = Node(NodeConfiguration(seed: 1), now: Instant(nanoseconds: 0))
-        queue = ClassicQueue(
+        queue = Queue(
             id: 1, name: "q", virtualHost: node.defaultVirtualHost, settings: QueueDefinition(), node: node)
     }
 

@@ -22,7 +22,7 @@ struct MirrorContentsTests {
         #expect(cluster.ask(client, BasicGet(queue: "m")) == "basic.get-ok")
         #expect(cluster.ask(client, QueuePurge(queue: "m")) == "queue.purge-ok")
         cluster.run(20)
-        for number in 2...3 { #expect(try cluster.queue("m", on: number).readyCount == 1) }
+        for number in 2...3 { #expect(try cluster.queue("m", on: number).storedReadyCount == 1) }
         failOver(cluster)
         #expect(try cluster.drain(cluster.client(3), "m") == ["m0"])
     }
@@ -36,7 +36,7 @@ struct MirrorContentsTests {
         client.publish("m", to: "", key: "q", persistent: false, 1)
         client.tick()
         let queue = try #require(node.virtualHosts["/"]?.queues["q"])
-        let record = try #require(queue.firstEntry).record
+        let record = try #require(queue.classic?.firstEntry).record
         let numbers: ClosedRange<UInt64> = 1...20_000
         func time(every step: UInt64) throws -> Duration {
             // The fastest of several runs: other load on the machine only adds time.
@@ -51,7 +51,7 @@ struct MirrorContentsTests {
                 let ranges = queue.returned.sequenceRuns
                 return ContinuousClock().measure { for range in ranges { queue.endCopies(in: range) } }
             }
-            #expect(queue.readyCount == 1)
+            #expect(queue.storedReadyCount == 1)
             return try #require(times.min())
         }
         let (whole, gaps) = (try time(every: 1), try time(every: 2))
@@ -73,9 +73,9 @@ struct MirrorContentsTests {
         cluster.isSyncDue = { false }
         client.publish(1, as: "warm")
         cluster.run(20)
-        #expect(queue.coldReady == 1 && queue.readyCount == 2)
+        #expect(queue.coldReady == 1 && queue.storedReadyCount == 2)
         // A mirror says that it lacks both.
-        let leader = try #require(queue.mirrors)
+        let leader = try #require(queue.mirrorLeader)
         let session = try #require(leader.session(2))
         let header = MirrorHeader(epoch: leader.epoch, session: session.number, index: session.index)
         var missing: [UInt8] = []
@@ -91,7 +91,7 @@ struct MirrorContentsTests {
         #expect(cluster.members[0].disk.answerReads())
         cluster.isSyncDue = { true }
         cluster.run(100)
-        for number in 1...3 { #expect(try cluster.queue("m", on: number).readyCount == 0) }
+        for number in 1...3 { #expect(try cluster.queue("m", on: number).storedReadyCount == 0) }
         #expect(node.store.memory.liveBytes == before)
     }
 
@@ -184,8 +184,8 @@ struct MirrorContentsTests {
         #expect(try cluster.sequences("mdead", on: 3).count == 2)
         cluster.run(400)
         for number in 1...3 {
-            #expect(try cluster.queue("m", on: number).readyCount == 0)
-            #expect(try cluster.queue("mdead", on: number).readyCount == 5)
+            #expect(try cluster.queue("m", on: number).storedReadyCount == 0)
+            #expect(try cluster.queue("mdead", on: number).storedReadyCount == 5)
         }
     }
 
@@ -196,10 +196,10 @@ struct MirrorContentsTests {
         client.publish("short", key: "m", BasicProperties(deliveryMode: 2, expiration: "5000"), 1)
         client.publish("long", key: "m", BasicProperties(deliveryMode: 2), 1)
         failOver(cluster)
-        #expect(try cluster.queue("m", on: 2).readyCount == 2)
+        #expect(try cluster.queue("m", on: 2).storedReadyCount == 2)
         cluster.run(5_000)
-        #expect(try cluster.queue("m", on: 2).readyCount == 1)
-        #expect(try cluster.queue("m", on: 3).readyCount == 1)
+        #expect(try cluster.queue("m", on: 2).storedReadyCount == 1)
+        #expect(try cluster.queue("m", on: 3).storedReadyCount == 1)
     }
 
     @Test("a message of many chunks is copied whole")
@@ -235,7 +235,7 @@ struct MirrorContentsTests {
         cluster.heal()
         #expect(cluster.settle())
         failOver(cluster)
-        #expect(try cluster.queue("m", on: 2).readyCount == 3)
+        #expect(try cluster.queue("m", on: 2).storedReadyCount == 3)
     }
 
     @Test("mirrors compare what they hold when another one leads: what one of them lacks it is sent, the rest goes")
@@ -270,9 +270,9 @@ struct MirrorContentsTests {
         // Routes are cached and keep a queue in memory: in a channel the last one, in a node's router the recent ones.
         #expect(cluster.ask(publisher, ChannelClose(replyCode: 200)) == "channel.close-ok")
         let queues = try (1...3).map { Glimpse(try cluster.queue("m", on: $0)) }
-        let mirrors = Glimpse(try cluster.queue("m", on: 1).mirrors)
-        let copy = Glimpse(try cluster.queue("m", on: 3).copy)
-        let stand = Glimpse(try cluster.queue("m", on: 2).distant)
+        let mirrors = Glimpse(try cluster.queue("m", on: 1).mirrorLeader)
+        let copy = Glimpse(try cluster.queue("m", on: 3).mirror)
+        let stand = Glimpse(try cluster.queue("m", on: 2).relayed)
         #expect(!stand.isGone && mirrors.isGone != isMirrored && copy.isGone != isMirrored)
         #expect(cluster.ask(try cluster.client(3), QueueDelete(queue: "m")) == "queue.delete-ok")
         #expect(cluster.converge())

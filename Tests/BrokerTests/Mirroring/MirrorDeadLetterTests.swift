@@ -28,11 +28,11 @@ struct MirrorDeadLetterTests {
         cluster.run(100)
         #expect(try cluster.sequences("m", on: 2).count == sizes.count)
         for mirror in 2...3 { cluster.delay(mirror, to: 1, 200) }
-        #expect(cluster.run { (try? cluster.queue("m", on: 1).readyCount) == 0 })
+        #expect(cluster.run { (try? cluster.queue("m", on: 1).storedReadyCount) == 0 })
         cluster.run(10)
         cluster.crash(1)
         #expect(cluster.run { ["m", "mdead"].allSatisfy { cluster.mirrorLeader(of: $0) == 2 } })
-        #expect(cluster.run { (try? cluster.queue("m", on: 2).readyCount) == 0 })
+        #expect(cluster.run { (try? cluster.queue("m", on: 2).storedReadyCount) == 0 })
         let bodies = try cluster.drain(cluster.client(2), "mdead")
         #expect(Set(bodies.map(\.utf8.count)) == Set(sizes))
     }
@@ -121,7 +121,7 @@ struct MirrorDeadLetterTests {
         // The others hear of nothing that node 2 does from here on.
         for other in [1, 3] { cluster.delay(2, to: other, 300) }
         client.send(BasicReject(deliveryTag: 1, requeue: false), 1)
-        #expect(cluster.run(200) { (try? cluster.queue("mdead", on: 2).readyCount) == 1 })
+        #expect(cluster.run(200) { (try? cluster.queue("mdead", on: 2).storedReadyCount) == 1 })
         cluster.run(10)
         cluster.crash(2)
         for other in [1, 3] { cluster.delay(2, to: other, 0) }

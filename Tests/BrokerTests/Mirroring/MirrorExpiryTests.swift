@@ -29,6 +29,6 @@ struct MirrorExpiryTests {
         cluster.run(8_000)
         cluster.crash(2)
         #expect(cluster.run(3_000) { cluster.mirrorLeader(of: "m") == 1 })
-        #expect(cluster.run(1_000) { (try? cluster.queue("dead", on: 3).readyCount) == 1 })
+        #expect(cluster.run(1_000) { (try? cluster.queue("dead", on: 3).storedReadyCount) == 1 })
     }
 }

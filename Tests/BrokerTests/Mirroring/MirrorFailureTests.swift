@@ -394,7 +394,7 @@ struct MirrorFailureTests {
         #expect(bodies == ["m0", "m1", "m2", "m3"])
         for number in 1...3 {
             let queue = try cluster.queue("m", on: number)
-            #expect(queue.readyCount == 0 && queue.unackedCount == 0 && queue.foreignUnacked == 0)
+            #expect(queue.storedReadyCount == 0 && queue.unackedCount == 0 && queue.relayedUnacked == 0)
         }
     }
 }

@@ -167,7 +167,7 @@ struct MirrorMoveTests {
         cluster.run(50)
         for number in [old, next] {
             let queue = try cluster.queue("m", on: number)
-            #expect(queue.readyCount == 0 && queue.unackedCount == 0 && queue.foreignUnacked == 0)
+            #expect(queue.storedReadyCount == 0 && queue.unackedCount == 0 && queue.relayedUnacked == 0)
         }
     }
 

@@ -41,7 +41,7 @@ struct MirrorPlacementTests {
         #expect(cluster.settle())
         cluster.run(500)
         #expect(try cluster.inSync("m", on: 1) == [3])
-        #expect(try cluster.queue("m", on: 1).readyCount == 0)
+        #expect(try cluster.queue("m", on: 1).storedReadyCount == 0)
         let bodies = cluster.drain(client, "m")
         #expect(["m0", "m1", "m2"].starts(with: bodies) || bodies.count == 3)
     }
@@ -56,7 +56,7 @@ struct MirrorPlacementTests {
         #expect(cluster.run { (try? cluster.unsynchronised("m", on: 1)) == [2, 3] })
         client.publish(1, as: "new")
         cluster.run(50)
-        #expect(try cluster.queue("m", on: 2).readyCount == 1, "a new mirror gets what comes from then on")
+        #expect(try cluster.queue("m", on: 2).storedReadyCount == 1, "a new mirror gets what comes from then on")
         #expect(cluster.drain(client, "m") == ["m0", "m1", "new0"])
         #expect(cluster.run { (try? cluster.inSync("m", on: 1)) == [2, 3] })
         client.publish(1)
@@ -64,8 +64,8 @@ struct MirrorPlacementTests {
         try cluster.change(1, .clearPolicy(virtualHost: "/", name: "ha"))
         #expect(cluster.run { (try? cluster.inSync("m", on: 2)) == [] })
         #expect(cluster.settle())
-        #expect(try cluster.queue("m", on: 2).readyCount == 0 && cluster.queue("m", on: 1).readyCount == 1)
-        #expect(try cluster.queue("m", on: 1).mirrors == nil)
+        #expect(try cluster.queue("m", on: 2).storedReadyCount == 0 && cluster.queue("m", on: 1).storedReadyCount == 1)
+        #expect(try cluster.queue("m", on: 1).mirrorLeader == nil)
     }
 
     @Test("what is said late of a mirror that was lost means nothing for the one that has joined again")
@@ -115,7 +115,7 @@ struct MirrorSynchronisationTests {
         try cluster.mirror(automatic)
         #expect(cluster.run { (try? cluster.inSync("m", on: 1)) == [2, 3] })
         cluster.run(50)
-        for number in 2...3 { #expect(try cluster.queue("m", on: number).readyCount == 1_000) }
+        for number in 2...3 { #expect(try cluster.queue("m", on: number).storedReadyCount == 1_000) }
         client.send(BasicAck(deliveryTag: client.deliveries[0].deliveryTag), 1)
         #expect(cluster.run { client.deliveries.count == 11 })
         cluster.run(50)
@@ -160,15 +160,15 @@ struct MirrorSynchronisationTests {
         try cluster.mirror(["ha-mode": .string("all")])
         #expect(cluster.run { (try? cluster.unsynchronised("m", on: 1)) == [2, 3] })
         cluster.run(50)
-        let leader = try #require(try cluster.queue("m", on: 1).mirrors)
-        leader.beginCopying()
+        let leader = try #require(try cluster.queue("m", on: 1).mirrorLeader)
+        leader.beginSync()
         _ = node.tick(now: cluster.now)
         #expect(leader.copying != nil)
         client.send(BasicNack(deliveryTag: 0, multiple: true, requeue: true), 1)
         client.send(QueuePurge(queue: "m"), 1)
         #expect(cluster.run { (try? cluster.inSync("m", on: 1)) == [2, 3] })
         cluster.run(50)
-        for number in 1...3 { #expect(try cluster.queue("m", on: number).readyCount == 0) }
+        for number in 1...3 { #expect(try cluster.queue("m", on: number).storedReadyCount == 0) }
     }
 
     @Test("what a client gives back while a mirror is sent it is not missed where the disk alone has it")
@@ -185,7 +185,7 @@ struct MirrorSynchronisationTests {
         // Slow reads keep the copy to the mirrors running while the client requeues.
         cluster.members[0].disk.delaysReads = true
         try cluster.mirror(automatic)
-        #expect(cluster.run { (try? cluster.queue("m", on: 1).mirrors?.copying) != nil })
+        #expect(cluster.run { (try? cluster.queue("m", on: 1).mirrorLeader?.copying) != nil })
         client.send(BasicCancel(consumerTag: "c"), 1)
         client.send(BasicNack(deliveryTag: 10, multiple: true, requeue: true), 1)
         #expect(cluster.run { (try? cluster.inSync("m", on: 1)) == [2, 3] })

@@ -14,7 +14,8 @@ struct MirrorReadingTests {
         for _ in 0..<2 { client.publish([UInt8](repeating: 1, count: 200_000), to: "m", 1) }
         cluster.run(20)
         let node = try cluster.node(1)
-        let reading = ClassicFetch(try cluster.queue("m", on: 1), count: 3, mode: .requeue, truncate: nil)
+        let reading = ClassicFetch(
+            try #require(cluster.queue("m", on: 1).classic), count: 3, mode: .requeue, truncate: nil)
         #expect(!reading.fetchSome(in: node), "two large messages fill the slice")
         try cluster.mirror(["ha-mode": .string("all"), "ha-sync-mode": .string("automatic")])
         #expect(cluster.run { (try? cluster.unsynchronised("m", on: 1)) == [2, 3] })
@@ -24,6 +25,6 @@ struct MirrorReadingTests {
         #expect(cluster.run { (try? cluster.inSync("m", on: 1)) == [2, 3] })
         cluster.crash(1)
         #expect(cluster.run(3_000) { cluster.mirrorLeader(of: "m") == 2 })
-        #expect(try cluster.queue("m", on: 2).readyCount == 2)
+        #expect(try cluster.queue("m", on: 2).storedReadyCount == 2)
     }
 }

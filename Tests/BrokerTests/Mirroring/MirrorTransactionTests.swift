@@ -23,7 +23,7 @@ struct MirrorTransactionTests {
         client.publish(1)
         #expect(cluster.ask(client, TxCommit()) == "channel.close")
         #expect(client.closing?.text == "PRECONDITION_FAILED - partial tx completion")
-        #expect(cluster.run { (try? cluster.queue("m", on: next).readyCount) == 1 })
+        #expect(cluster.run { (try? cluster.queue("m", on: next).storedReadyCount) == 1 })
     }
 
     @Test("a transaction that reaches who leads now before that is known there waits until it is")
@@ -43,7 +43,7 @@ struct MirrorTransactionTests {
         #expect(try cluster.queue("m", on: next).home?.node == UInt32(old))
         client.publish(1)
         #expect(cluster.ask(client, TxCommit()) == "tx.commit-ok")
-        #expect(try cluster.queue("m", on: next).readyCount == 1)
+        #expect(try cluster.queue("m", on: next).storedReadyCount == 1)
     }
 
     @Test("what a transaction does to a mirrored queue is with the mirrors only when it is on its leader's disk")
@@ -64,10 +64,10 @@ struct MirrorTransactionTests {
         cluster.isSyncDue = { true }
         #expect(cluster.run(3_000) { cluster.mirrorLeader(of: "m") == 2 })
         // No node has any part of the transaction.
-        #expect(try cluster.queue("m", on: 2).readyCount == 0)
+        #expect(try cluster.queue("m", on: 2).storedReadyCount == 0)
         try cluster.start(1)
         #expect(cluster.settle())
-        #expect(try cluster.queue("plain", on: 1).readyCount == 0)
+        #expect(try cluster.queue("plain", on: 1).storedReadyCount == 0)
     }
 
     @Test("a commit larger than what mirrors may be behind by ends, and publishing goes on after it")
@@ -82,7 +82,7 @@ struct MirrorTransactionTests {
         let count = Limits.mirrorBacklogBytes / 10_000 * 3 / 2
         for _ in 0..<count { client.publish(body, to: "", key: "m", persistent: true, 1) }
         #expect(cluster.ask(client, TxCommit(), 20_000) == "tx.commit-ok")
-        for number in 1...3 { #expect(try cluster.queue("m", on: number).readyCount == count, "node \(number)") }
+        for number in 1...3 { #expect(try cluster.queue("m", on: number).storedReadyCount == count, "node \(number)") }
         let other = try cluster.client(1)
         #expect(cluster.ask(other, ConfirmSelect()) == "confirm.select-ok")
         other.publish(1)

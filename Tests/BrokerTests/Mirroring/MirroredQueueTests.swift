@@ -22,10 +22,10 @@ struct MirroredQueueTests {
         client.publish(5)
         cluster.run(20)
         for number in 2...3 { #expect(try cluster.sequences("m", on: number) == cluster.sequences("m", on: 1)) }
-        #expect(try cluster.queue("m", on: 2).readyCount == 5)
+        #expect(try cluster.queue("m", on: 2).storedReadyCount == 5)
         #expect(cluster.drain(client, "m") == ["m0", "m1", "m2", "m3", "m4"])
         cluster.run(20)
-        for number in 2...3 { #expect(try cluster.queue("m", on: number).readyCount == 0) }
+        for number in 2...3 { #expect(try cluster.queue("m", on: number).storedReadyCount == 0) }
     }
 
     @Test("a publish is confirmed when every mirror in sync has it on its disk, and not before")
@@ -123,7 +123,7 @@ struct MirroredQueueTests {
         }
         cluster.run(100)
         #expect(try cluster.queue("m", on: 2).heldCount == 0)
-        #expect(try cluster.queue("m", on: 3).readyCount == 0)
+        #expect(try cluster.queue("m", on: 3).storedReadyCount == 0)
     }
 
     @Test("a leader that comes back is a mirror without what it had, and is in sync when what was there before is gone")
@@ -140,11 +140,11 @@ struct MirroredQueueTests {
         let back = try cluster.queue("m", on: 1)
         #expect(back.mirroring?.leader.node == 2)
         #expect(back.mirroring?.unsynchronised.map(\.node) == [1])
-        #expect(back.readyCount == 0)
+        #expect(back.storedReadyCount == 0)
         let reader = try cluster.client(2)
         reader.publish(1, as: "new")
         cluster.run(50)
-        #expect(back.readyCount == 1)
+        #expect(back.storedReadyCount == 1)
         #expect(try cluster.inSync("m", on: 1) == [3])
         #expect(cluster.drain(reader, "m") == ["m0", "m1", "m2", "new0"])
         #expect(cluster.run { (try? cluster.inSync("m", on: 1)) == [1, 3] })

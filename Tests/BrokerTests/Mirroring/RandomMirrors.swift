@@ -192,7 +192,7 @@ final class RandomMirrors {
             #expect(
                 cluster.run(5_000) { (try? cluster.inSync(queue, on: leader).count) == 2 }, "\(queue) is in sync again")
             cluster.run(50)
-            for number in 1...3 { #expect(try cluster.queue(queue, on: number).readyCount == 0) }
+            for number in 1...3 { #expect(try cluster.queue(queue, on: number).storedReadyCount == 0) }
         }
         guard !hasLostMessages else { return }
         for text in confirmed.sorted() { #expect(received.contains(text), "\(text) was lost") }

@@ -29,7 +29,7 @@ struct ControlGetTests {
         client.publish("last", to: "", key: "q", persistent: false, 1)
         client.tick()
         node.advance(to: node.now.advanced(milliseconds: 20))
-        let reply = read(try #require(node.virtualHosts["/"]?.queues["q"]), node)
+        let reply = read(try #require(node.virtualHosts["/"]?.queues["q"]?.classic), node)
         client.tick()
         #expect(reply.bodies == ["first", "last"])
     }
@@ -46,7 +46,7 @@ struct ControlGetTests {
             return node.virtualHosts["/"]?.queues["q"] != nil
         }
         #expect(isThere(after: 800))
-        let reply = read(try #require(node.virtualHosts["/"]?.queues["q"]), node)
+        let reply = read(try #require(node.virtualHosts["/"]?.queues["q"]?.classic), node)
         client.tick()
         #expect(reply.bodies == [])
         #expect(isThere(after: 1_500))
@@ -61,7 +61,7 @@ struct ControlGetTests {
         client.publish(1)
         cluster.run(20)
         try cluster.mirror(["ha-mode": .string("all"), "ha-sync-mode": .string("automatic")])
-        let queue = try cluster.queue("m", on: 1)
+        let queue = try #require(cluster.queue("m", on: 1).classic)
         #expect(cluster.run { queue.isHeldBack })
         let reply = read(queue, try cluster.node(1))
         #expect(cluster.run { reply.result != nil })
@@ -76,7 +76,7 @@ struct ControlGetTests {
         client.send(QueueDeclare(queue: "q", durable: true, arguments: ["x-queue-type": .string("quorum")]), 1)
         for body in ["taken", "left"] { client.publish(body, to: "", key: "q", persistent: true, 1) }
         client.settle(disk)
-        let queue = try #require(node.virtualHosts["/"]?.queues["q"]?.distant as? QuorumQueue)
+        let queue = try #require(node.virtualHosts["/"]?.queues["q"]?.quorum)
         let reply = Reply()
         QuorumFetch(queue, count: 2, mode: .remove, truncate: nil).begin(in: node) { reply.result = $0 }
         client.tick()

@@ -38,7 +38,7 @@ struct ShortTaskTests {
         #expect(node.tick(now: later).hasMore && node.memoryInUse == before)
         while node.tick(now: later).hasMore {}
         #expect(node.queueCensus.sums.readyMessages == 2)
-        #expect(node.memoryInUse >= before + node.queueList.all.reduce(0) { $0 + $1.residentBytes })
+        #expect(node.memoryInUse >= before + node.queueList.all.reduce(0) { $0 + ($1.stored?.residentBytes ?? 0) })
     }
 
     @Test("no queue is missed if most of the others are deleted while their memory is counted")

@@ -15,10 +15,10 @@ struct ConfirmsTests {
     @Test("publishes that wait for nothing are confirmed with one frame")
     func coalesced() {
         var confirms = Confirms()
-        for _ in 0..<5 { confirms.publishSettled() }
+        for _ in 0..<5 { _ = confirms.publish(waitingFor: 0) }
         #expect(said(&confirms) == ["a5*"])
         #expect(said(&confirms) == [])
-        confirms.publishSettled()
+        _ = confirms.publish(waitingFor: 0)
         #expect(said(&confirms) == ["a6"])
         #expect(confirms.unconfirmed == 0)
     }
@@ -26,17 +26,17 @@ struct ConfirmsTests {
     @Test("multiple never covers a publish that still waits")
     func waitingInTheMiddle() {
         var confirms = Confirms()
-        confirms.publishSettled()
+        _ = confirms.publish(waitingFor: 0)
         let second = confirms.publish(waitingFor: 1)
-        confirms.publishSettled()
-        confirms.publishSettled()
+        _ = confirms.publish(waitingFor: 0)
+        _ = confirms.publish(waitingFor: 0)
         #expect(said(&confirms) == ["a1", "a3", "a4"])
         #expect(confirms.unconfirmed == 3)
         confirms.settle(second, through: second)
         #expect(said(&confirms) == ["a2"])
         #expect(confirms.unconfirmed == 0)
-        confirms.publishSettled()
-        confirms.publishSettled()
+        _ = confirms.publish(waitingFor: 0)
+        _ = confirms.publish(waitingFor: 0)
         #expect(said(&confirms) == ["a6*"])
     }
 
@@ -87,7 +87,7 @@ struct ConfirmsTests {
             for _ in 0..<60 {
                 switch random.next() % 4 {
                 case 0:
-                    confirms.publishSettled()
+                    _ = confirms.publish(waitingFor: 0)
                     published += 1
                     waits[published] = 0
                 case 1:

@@ -162,10 +162,8 @@ struct DeadLetterCrashTests {
         #expect(try #require(node.virtualHosts["/"]?.queues["q"]).readyCount == 100)
     }
 
-    @Test(
-        "what a client rejects that lies on the disk alone is read back first; after a crash before that it is there again"
-    )
-    func coldRejected() throws {
+    /// A client gets the messages 1 to 50 of "q", holds them until they have left memory, and rejects them.
+    private func rejectFiftyColdMessages() throws -> (CrashingDisk, Node, WireClient) {
         let disk = coldDisk()
         let (node, _) = try disk.start()
         let client = try WireClient(node, opening: [1, 2])
@@ -178,9 +176,17 @@ struct DeadLetterCrashTests {
         client.settle(disk)
         client.send(BasicNack(deliveryTag: 50, multiple: true, requeue: false), 1)
         client.tick()
+        return (disk, node, client)
+    }
+
+    @Test(
+        "what a client rejects that lies on the disk alone is read back first; after a crash before that it is there again"
+    )
+    func coldRejected() throws {
+        let (disk, node, client) = try rejectFiftyColdMessages()
         let queue = try #require(node.virtualHosts["/"]?.queues["q"])
         _ = node.tick(now: Instant(nanoseconds: node.now.nanoseconds + 10))
-        let waiting = queue.dying.count
+        let waiting = queue.classic?.rejected.count
         #expect(waiting == 50 && queue.readyCount == 0)
         let before = CrashingDisk()
         before.restore(disk, torn: 0)
@@ -188,7 +194,7 @@ struct DeadLetterCrashTests {
         // Compact the journal while the rejected messages are read back.
         node.store.space.compact(always: true)
         for _ in 0..<5 { client.settle(disk) }
-        let left = queue.dying.count
+        let left = queue.classic?.rejected.count
         #expect(left == 0)
         disk.delaysReads = false
         #expect(client.drain("dead", 2) == (1...50).map { "\($0)" })
@@ -200,18 +206,7 @@ struct DeadLetterCrashTests {
         "a node that shuts down comes to its end, and has each dead letter once, also if a read ends only afterwards",
         arguments: [false, true])
     func readAfterShutdown(isWriting: Bool) throws {
-        let disk = coldDisk()
-        let (node, _) = try disk.start()
-        let client = try WireClient(node, opening: [1, 2])
-        declare(client)
-        client.settle(disk)
-        client.send(BasicConsume(queue: "q", consumerTag: "c"), 1)
-        for number in 1...50 { client.publish("\(number)", to: "", key: "q", persistent: true, 2) }
-        client.settle(disk)
-        for _ in 0..<12 { _ = node.tick(now: node.now.advanced(milliseconds: 200)) }
-        client.settle(disk)
-        client.send(BasicNack(deliveryTag: 50, multiple: true, requeue: false), 1)
-        client.tick()
+        let (disk, node, client) = try rejectFiftyColdMessages()
         client.tick(at: node.now.nanoseconds + 2 * Limits.deadLetterPauseNanoseconds)
         client.publish("last", to: "", key: "dead", persistent: true, 2)
         node.shutDown(now: node.now)

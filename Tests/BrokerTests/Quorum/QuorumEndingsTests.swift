@@ -52,7 +52,7 @@ struct QuorumEndingsTests {
         #expect(cluster.ask(client, BasicConsume(queue: "q", consumerTag: "c")) == "basic.consume-ok")
         #expect(cluster.run { client.bodies.count == 3 })
         let queue = Glimpse(try cluster.queue("q", on: node))
-        let stand = Glimpse(try cluster.queue("q", on: node).distant)
+        let stand = Glimpse(try cluster.queue("q", on: node).quorum)
         let member = Glimpse(cluster.members[node - 1].member("q"))
         let replica = Glimpse(cluster.members[node - 1].member("q")?.replica)
         #expect([queue, stand, member, replica].allSatisfy { !$0.isGone })
@@ -84,7 +84,7 @@ struct QuorumEndingsTests {
         #expect(
             cluster.run { cluster.members.allSatisfy { $0.member("q")?.machine.origins.allSatisfy(\.isIdle) == true } })
         #expect(counts() == [5, 0])
-        let stand = try #require(try cluster.queue("q", on: node).distant as? QuorumQueue)
+        let stand = try #require(try cluster.queue("q", on: node).quorum)
         #expect(stand.subscriptions.isEmpty)
     }
 

@@ -198,7 +198,7 @@ struct QuorumFailureTests {
         for number in 1...2 { other.publish("m\(number)", to: "", key: "q", persistent: true, 1) }
         #expect(cluster.run(100) { other.confirmedUpTo == 2 })
         cluster.heal()
-        let queue = try #require(cluster.queue("q", on: 2).distant as? QuorumQueue)
+        let queue = try #require(cluster.queue("q", on: 2).quorum)
         let publish = { client.publish("more", to: "", key: "q", persistent: true, 1) }
         #expect(
             cluster.run {

@@ -15,7 +15,7 @@ struct ColdMessagesTests {
         return disk
     }
 
-    private func queue(_ name: String, of node: Node) throws -> ClassicQueue {
+    private func queue(_ name: String, of node: Node) throws -> Queue {
         try #require(node.virtualHosts["/"]?.queues[name])
     }
 
@@ -407,7 +407,7 @@ struct ColdMessagesTests {
         client.publish("cold", to: "", key: "q", persistent: true, 1)
         client.settle(disk)
         client.tick()
-        let location = try #require(try queue("q", of: node).firstEntry?.location)
+        let location = try #require(try queue("q", of: node).classic?.firstEntry?.location)
         disk.damage(location.segment, at: location.offset + 60)
         client.forgetFrames()
         client.send(BasicGet(queue: "q", noAck: true), 1)

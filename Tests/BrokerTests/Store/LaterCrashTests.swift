@@ -152,7 +152,7 @@ struct LaterCrashTests {
         client.publish(body, to: "", key: "q", persistent: true, 1)
         client.settle(disk)
         // The queue begins anew and gets the message again, as a mirror does.
-        let queue = try #require(node.virtualHosts["/"]?.queues["q"])
+        let queue = try #require(node.virtualHosts["/"]?.queues["q"]?.classic)
         let first = try #require(queue.firstEntry)
         let old = UnsafeRawPointer(node.store.memory.bytes(of: first.record))
         let message = UnsafeRawBufferPointer(

@@ -36,7 +36,7 @@ struct PolicyTests {
         node.effectivePolicy(of: try queue(name))?.name
     }
 
-    private func queue(_ name: String) throws -> ClassicQueue {
+    private func queue(_ name: String) throws -> Queue {
         try #require(node.virtualHosts["/"]?.queues[name])
     }
 

@@ -32,10 +32,10 @@ struct WideExchangeTests {
     @Test("dead letters for very many queues leave other clients their turn")
     func deadLetters() throws {
         let client = try client(queues: 1_000)
-        client.send(QueueDeclare(queue: "dying", arguments: ["x-dead-letter-exchange": .string("amq.fanout")]), 1)
+        client.send(QueueDeclare(queue: "rejected", arguments: ["x-dead-letter-exchange": .string("amq.fanout")]), 1)
         client.tick()
-        for _ in 0..<100 { client.publish([1], to: "dying", 1) }
-        client.send(BasicConsume(queue: "dying"), 1)
+        for _ in 0..<100 { client.publish([1], to: "rejected", 1) }
+        client.send(BasicConsume(queue: "rejected"), 1)
         client.tick()
         let target = try #require(client.node.virtualHosts["/"]?.queues["q0"])
         client.send(BasicNack(deliveryTag: 0, multiple: true, requeue: false), 1)
@@ -94,22 +94,22 @@ struct WideExchangeTests {
         let node = Node(NodeConfiguration(seed: 1), now: Instant(nanoseconds: 0))
         let quorum = (1...500 as ClosedRange<UInt64>).map { number in
             let settings = QueueDefinition(isDurable: true, arguments: QuorumQueueTests.quorum)
-            return ClassicQueue(
+            return Queue(
                 id: number, name: "\(number)", virtualHost: node.defaultVirtualHost, settings: settings, node: node)
         }
         let relayed = (501...5_500 as ClosedRange<UInt64>).map { number in
             var settings = QueueDefinition()
             settings.home = QueueHome(node: 2, incarnation: 1)
-            return ClassicQueue(
+            return Queue(
                 id: number, name: "\(number)", virtualHost: node.defaultVirtualHost, settings: settings, node: node)
         }
-        #expect((quorum + relayed).distantGroups.count == 501)
+        #expect((quorum + relayed).receivers.count == 501)
         #expect(shortestGrouping(of: quorum + relayed) < shortestGrouping(of: relayed + quorum) * 5)
     }
 
     /// The shortest of some measurements: other programs may have taken the processor during the others.
-    private func shortestGrouping(of queues: [ClassicQueue]) -> Duration {
-        (0..<5).map { _ in ContinuousClock().measure { _ = queues.distantGroups } }.min() ?? .zero
+    private func shortestGrouping(of queues: [Queue]) -> Duration {
+        (0..<5).map { _ in ContinuousClock().measure { _ = queues.receivers } }.min() ?? .zero
     }
 }
 

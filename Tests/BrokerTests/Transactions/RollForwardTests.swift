@@ -75,7 +75,7 @@ struct RollForwardTests {
         cluster.run(3_000)
         #expect(client.names == [])
         // The queues on the other nodes do not wait for node 1.
-        #expect(try (2...3).map { try cluster.queue("q\($0)", on: $0).readyCount } == [20, 20])
+        #expect(try (2...3).map { try cluster.queue("q\($0)", on: $0).storedReadyCount } == [20, 20])
         try cluster.start(1)
         #expect(cluster.run { client.names == ["tx.commit-ok"] })
         #expect(try cluster.counts() == [20, 20, 20, 20])
@@ -152,7 +152,7 @@ struct RollForwardTests {
         cluster.heal()
         #expect(cluster.run { client.names == ["tx.commit-ok"] })
         try cluster.recover()
-        #expect(try (1...3).map { try cluster.queue("q\($0)", on: $0).readyCount } == [1, 1, 1])
+        #expect(try (1...3).map { try cluster.queue("q\($0)", on: $0).storedReadyCount } == [1, 1, 1])
     }
 
     @Test("a commit does not wait for a dead leader of a mirrored queue where another node has taken over")
@@ -167,7 +167,7 @@ struct RollForwardTests {
         #expect(cluster.mirrorLeader(of: "m") == 2)
         // The message comes once when the old leader's node is back.
         try cluster.recover()
-        #expect(try cluster.queue("m", on: 2).readyCount == 1)
+        #expect(try cluster.queue("m", on: 2).storedReadyCount == 1)
     }
 
     @Test("what a commit dead-letters comes to a quorum queue in parts, however much it is")

@@ -52,7 +52,7 @@ extension TestCluster {
                 }
                 return groups.allSatisfy { $0.lastPosition == last && $0.appliedIndex == last.index }
             })
-        return try (1...3).map { try queue("q\($0)", on: $0).readyCount }
+        return try (1...3).map { try queue("q\($0)", on: $0).storedReadyCount }
             + [members[0].member("k")?.machine.readyCount ?? -1]
     }
 

@@ -60,12 +60,12 @@ public final class TimelineRecorder {
     }
 
     /// The ids of the queues that are watched.
-    func watched(of candidates: [ClassicQueue]) -> [UInt64] {
+    func watched(of candidates: [Queue]) -> [UInt64] {
         candidates.map(\.id).filter { id in watches.contains { $0.number == id } }
     }
 
     /// A publish in confirm mode has gone to queues.
-    func published(to queues: [ClassicQueue], _ outcome: PublishOutcome, in node: Node) {
+    func published(to queues: [Queue], _ outcome: PublishOutcome, in node: Node) {
         guard outcome != .refused else { return }
         // order-free: an array
         for queue in queues {
@@ -85,7 +85,7 @@ public final class TimelineRecorder {
     }
 
     /// The mirrors of a queue led here have a publish of a channel. It is confirmed when this node's disk has it too.
-    func mirrored(_ queue: ClassicQueue, for channel: Channel) {
+    func mirrored(_ queue: Queue, for channel: Channel) {
         // The publish of another node's client is recorded by that node.
         guard !channel.connection.isRelay else { return }
         let node = queue.node

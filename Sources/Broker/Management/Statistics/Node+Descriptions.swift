@@ -8,22 +8,21 @@ struct QueueSums {
     var unacked = 0
     var consumers = 0
 
-    mutating func add(_ queue: ClassicQueue) {
+    mutating func add(_ queue: Queue) {
         queues += 1
-        if let quorum = queue.distant as? QuorumQueue {
-            // Only the leader counts the messages, so that no message is counted twice.
+        // Only the home or the leader counts messages and consumers, so that none is counted twice.
+        switch queue.contents {
+        case .classic(let classic):
+            ready += classic.readyCount
+            unacked += queue.unackedCount
+            consumers += queue.consumers.count
+        case .relayed: break
+        case .quorum(let quorum):
             guard let member = quorum.member, member.replica.isLeader else { return }
             ready += member.machine.readyCount
             unacked += member.machine.unackedCount
             consumers += member.machine.consumerCount
-            return
         }
-        // The queue's home counts its messages.
-        guard !queue.isRemote else { return }
-        ready += queue.readyCount
-        unacked += queue.unackedCount
-        // The home counts the consumers of all nodes.
-        if queue.distant == nil { consumers += queue.consumers.count }
     }
 }
 
@@ -64,25 +63,25 @@ extension Node {
 
     /// The part of a queue's description that lists are sorted by; it is quick to make. Contents on another node are
     /// unknown here, and left out.
-    func figures(of queue: ClassicQueue) -> QueueInfo {
+    func figures(of queue: Queue) -> QueueInfo {
         if queue.settings.isQuorum { return quorumFigures(of: queue) }
         var info = QueueInfo(vhost: queue.virtualHost.name, name: queue.name)
         info.type = "classic"
         info.node = homeName(of: queue)
-        guard !queue.isRemote else { return info }
+        guard let classic = queue.classic else { return info }
         info.state = "running"
-        info.messagesReady = queue.readyCount
+        info.messagesReady = classic.readyCount
         info.messagesUnacknowledged = queue.unackedCount
-        info.messages = queue.readyCount + queue.unackedCount
-        info.messageBytes = queue.readyBytes + queue.unackedBytes
+        info.messages = classic.readyCount + queue.unackedCount
+        info.messageBytes = classic.readyBytes + queue.unackedBytes
         info.consumers = queue.consumers.count
-        info.memory = queue.residentBytes
+        info.memory = classic.residentBytes
         info.messageStats = queue.readings.stats(queue.counters, withPublisher: false)
         return info
     }
 
     /// A queue's whole description. A classic queue's consumers are left out if they are more than `consumersMax`.
-    func info(of queue: ClassicQueue, consumersMax: Int = .max) -> QueueInfo {
+    func info(of queue: Queue, consumersMax: Int = .max) -> QueueInfo {
         var info = figures(of: queue)
         info.durable = queue.settings.isDurable
         info.autoDelete = queue.settings.isAutoDelete
@@ -94,21 +93,21 @@ extension Node {
         describeMirrors(of: queue, in: &info)
         if queue.settings.isQuorum {
             describeMembersAndConsumers(of: queue, in: &info)
-        } else if !queue.isRemote, queue.consumers.count <= consumersMax {
+        } else if queue.isLocal, queue.consumers.count <= consumersMax {
             info.consumerDetails = queue.activeConsumers.map(self.info(of:))
         }
         return info
     }
 
     /// Adds the mirrors, if the queue is mirrored.
-    private func describeMirrors(of queue: ClassicQueue, in info: inout QueueInfo) {
+    private func describeMirrors(of queue: Queue, in info: inout QueueInfo) {
         guard let mirroring = queue.mirroring, mirroring.isMirrored || queue.mirrorPolicy != nil else { return }
         info.mirrors = mirroring.mirrors.map { nodeName($0.node) }
         info.synchronisedMirrors = mirroring.inSync.map { nodeName($0.node) }
     }
 
     /// The name of a queue's home or leader; this node's if none is known.
-    func homeName(of queue: ClassicQueue) -> String {
+    func homeName(of queue: Queue) -> String {
         if queue.settings.isQuorum { return quorum.member(queue.id)?.leader.map(nodeName) ?? configuration.name }
         return queue.home.map { nodeName($0.node) } ?? configuration.name
     }

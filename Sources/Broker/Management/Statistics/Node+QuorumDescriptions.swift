@@ -4,14 +4,14 @@ internal import Raft
 /// What management shows of quorum queues, in the words of RabbitMQ's HTTP API.
 extension Node {
     /// How much this node knows about the messages of a queue: the home or the leader knows everything.
-    func knowledge(of queue: ClassicQueue) -> QueueKnowledge {
-        guard queue.settings.isQuorum else { return queue.isRemote ? .nothing : .tells(0) }
+    func knowledge(of queue: Queue) -> QueueKnowledge {
+        guard queue.settings.isQuorum else { return queue.isLocal ? .tells(0) : .nothing }
         guard let replica = quorum.member(queue.id)?.replica else { return .nothing }
         return replica.isLeader ? .tells(replica.group.term) : .follows(replica.group.term)
     }
 
     /// The nodes that hold a quorum queue, as far as is known here.
-    func quorumHolders(of queue: ClassicQueue) -> [UInt32] {
+    func quorumHolders(of queue: Queue) -> [UInt32] {
         guard let group = quorum.member(queue.id)?.replica.group else { return queue.settings.members }
         // A lost member and its replacement are on the same node, which counts once.
         return Set((group.membership.voters + group.membership.learners).map(\.node)).sorted()
@@ -20,7 +20,7 @@ extension Node {
     private func isOnline(_ node: UInt32) -> Bool { node == number || replicas.upNodes.contains(node) }
 
     /// The figures of a quorum queue as its member here knows them; none without a member.
-    func quorumFigures(of queue: ClassicQueue) -> QueueInfo {
+    func quorumFigures(of queue: Queue) -> QueueInfo {
         var info = QueueInfo(vhost: queue.virtualHost.name, name: queue.name)
         info.type = QuorumSettings.type
         guard let member = quorum.member(queue.id) else { return info }
@@ -38,7 +38,7 @@ extension Node {
     }
 
     /// Adds a quorum queue's members, and its consumers if this node has a member.
-    func describeMembersAndConsumers(of queue: ClassicQueue, in info: inout QueueInfo) {
+    func describeMembersAndConsumers(of queue: Queue, in info: inout QueueInfo) {
         let holders = quorumHolders(of: queue)
         info.members = holders.map(nodeName)
         info.online = holders.filter(isOnline).map(nodeName)
@@ -56,7 +56,7 @@ extension Node {
     }
 
     /// A watched quorum queue as a timeline shows it.
-    func quorumTimeline(of queue: ClassicQueue, _ id: QueueID) -> ClusterTimeline.Queue {
+    func quorumTimeline(of queue: Queue, _ id: QueueID) -> ClusterTimeline.Queue {
         let holders = quorumHolders(of: queue)
         return ClusterTimeline.Queue(
             vhost: id.vhost, name: id.name, type: QuorumSettings.type,
@@ -65,7 +65,7 @@ extension Node {
     }
 
     /// How the member here sees the group of a quorum queue; nil where this node has none.
-    func replicaStatus(of queue: ClassicQueue) -> ReplicaStatus? {
+    func replicaStatus(of queue: Queue) -> ReplicaStatus? {
         guard let group = quorum.member(queue.id)?.replica.group else { return nil }
         var status = ReplicaStatus(node: configuration.name)
         status.state =

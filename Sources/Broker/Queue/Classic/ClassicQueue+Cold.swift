@@ -1,5 +1,29 @@
 internal import Journal
 
+/// How far a classic queue has read cold messages back.
+struct ReadAhead {
+    /// Messages up to this sequence have been checked for reading back.
+    var checkedUpTo: UInt64 = 0
+    /// Most messages to read back in the next run.
+    var runLength = Limits.fetchedFirst
+    var isUnderWay = false
+}
+
+/// How far a classic queue has moved its messages out of memory.
+struct CoolingProgress {
+    /// Messages up to this sequence are in the journal, if they can be.
+    var spilledUpTo: UInt64 = 0
+    /// Messages up to this sequence have been checked for cooling.
+    var cooledUpTo: UInt64 = 0
+    /// `lastSequence` when everything that can be cooled was; nothing to do until it changes.
+    var doneAt: UInt64?
+    /// Bytes of messages that came back to the queue, or came late to a mirror, when later ones had already been checked.
+    /// If they are many, `spilledUpTo` and `cooledUpTo` go back to the head.
+    var lateBytes = 0
+    /// Messages in `ready` up to this sequence need not be checked again then: the late ones are all in `returned`.
+    var readyCooledUpTo: UInt64 = 0
+}
+
 /// A backlog that does not fit into memory: the middle of the queue is only in the journal.
 ///
 /// Messages near the head stay in memory. Those behind are cooled once they are on disk: they leave memory, the oldest
@@ -14,13 +38,13 @@ extension ClassicQueue {
         guard let head = firstEntry else { return true }
         guard node.store.failure == nil else { return false }
         if head.isCold {
-            if !isFetching { fetch(from: head.sequence) }
+            if !reading.isUnderWay { fetch(from: head.sequence) }
             // The storage may have answered at once.
             return firstEntry?.isCold == false
         }
         // Less than half of the next run is left in memory: read ahead.
-        if !isFetching, lookedUpTo < head.sequence + UInt64(fetchCount / 2) {
-            fetch(from: max(head.sequence, lookedUpTo + 1))
+        if !reading.isUnderWay, reading.checkedUpTo < head.sequence + UInt64(reading.runLength / 2) {
+            fetch(from: max(head.sequence, reading.checkedUpTo + 1))
         }
         return true
     }
@@ -29,40 +53,42 @@ extension ClassicQueue {
         var entries: [QueueEntry] = []
         var bytes = 0
         func take(_ entry: QueueEntry) -> Bool {
-            guard entries.count < fetchCount, bytes < Limits.fetchedBytes else { return false }
+            guard entries.count < reading.runLength, bytes < Limits.fetchedBytes else { return false }
             if entry.isCold {
                 entries.append(entry)
                 bytes += Int(entry.bodyBytes)
             }
             return true
         }
-        let wasWhole = visitReturned(limit: fetchCount, take)
+        let wasWhole = visitReturned(limit: reading.runLength, take)
         if wasWhole {
             var place = ready.firstPlace(from: sequence) { $0.sequence }
-            let end = min(ready.count, place + 2 * fetchCount)
+            let end = min(ready.count, place + 2 * reading.runLength)
             while place < end, take(ready[place]) { place += 1 }
-            if place > 0 { lookedUpTo = max(lookedUpTo, ready[place - 1].sequence) }
+            if place > 0 { reading.checkedUpTo = max(reading.checkedUpTo, ready[place - 1].sequence) }
         }
         guard !entries.isEmpty else { return }
-        fetchCount = min(fetchCount * 2, Limits.fetchedMost)
-        isFetching = true
-        node.store.fetch(pieces(of: entries)) { [self] fetch, _ in
-            isFetching = false
+        reading.runLength = min(reading.runLength * 2, Limits.fetchedMost)
+        reading.isUnderWay = true
+        fetch(entries) { [self] fetch in
+            reading.isUnderWay = false
             for (index, entry) in entries.enumerated() { warm(entry, from: fetch, index) }
             fetched()
         }
     }
 
-    /// Where cold messages lie in the journal.
-    func pieces(of entries: [QueueEntry]) -> [JournalFetch.Piece] {
-        entries.map {
+    /// Reads the records of cold messages from the journal. `completed` is called also if the queue is deleted meanwhile.
+    func fetch(_ entries: [QueueEntry], completed: @escaping (JournalFetch) -> Void) {
+        let pieces = entries.map {
             JournalFetch.Piece(at: $0.location, expectedBytes: Int($0.bodyBytes) + Limits.fetchedOverhead)
         }
+        let queue: Queue = queue
+        node.store.fetch(pieces) { fetch, _ in withExtendedLifetime(queue) { completed(fetch) } }
     }
 
     /// Replaces a cold entry by the message that was read back, if it is still in the queue and still cold.
-    private func warm(_ asked: QueueEntry, from fetch: JournalFetch, _ index: Int) {
-        guard !isDeleted,
+    func warm(_ asked: QueueEntry, from fetch: JournalFetch, _ index: Int) {
+        guard !queue.isDeleted,
             update(
                 asked.sequence,
                 { [self] entry in
@@ -90,7 +116,7 @@ extension ClassicQueue {
     func found(
         _ entry: QueueEntry, in fetch: JournalFetch, _ index: Int
     ) throws(StorageError) -> QueueEntry? {
-        let name = MessageName(queue: id, sequence: entry.sequence)
+        let name = MessageName(queue: queue.id, sequence: entry.sequence)
         let record = try fetch.withRecord(index) { found -> RecordPosition? in
             // The record must name this message.
             guard let publish = PublishRecord(found), publish.names(name), !publish.shape.isChunked else {
@@ -103,33 +129,24 @@ extension ClassicQueue {
 
     /// Resumes dead-lettering and deliveries after a read.
     private func fetched() {
-        if coldReady == 0 { fetchCount = Limits.fetchedFirst }
-        if deadLetters != nil || !dying.isEmpty, !isDeleted { goOnDying() }
-        goOnDelivering()
+        if coldReady == 0 { reading.runLength = Limits.fetchedFirst }
+        if queue.deadLetters != nil || !rejected.isEmpty, !queue.isDeleted { resumeDeadLettering() }
+        resumeDeliveries()
     }
 
     /// Resumes deliveries, and the requests that waited for the first message.
-    func goOnDelivering() {
-        resume()
-        resumeWaiting()
+    func resumeDeliveries() {
+        if !isScheduled { schedule() }
+        queue.retryPostponed()
     }
-
-    func resumeWaiting() {
-        let waiting = waitingForHead
-        waitingForHead = []
-        for (request, origin) in waiting { node.submit(request, from: origin, in: virtualHost) }
-    }
-
-    /// Carries a request out again once the head is in memory.
-    func whenHeadIsThere(_ request: Request, from origin: Origin) { waitingForHead.append((request, origin)) }
 
     // MARK: Cooling
 
     /// Frees the memory of messages that are on disk, except for `keptBytes` at the head. Looks at `budget` messages at
     /// most. Returns whether there may be more.
     func cool(keeping keptBytes: Int, budget: inout Int) -> Bool {
-        let hasLate = lateBytes > keptBytes
-        guard !isDeleted, readyCount > 0, hasLate || cooledWith != lastSequence else { return false }
+        let hasLate = cooling.lateBytes > keptBytes
+        guard !queue.isDeleted, readyCount > 0, hasLate || cooling.doneAt != lastSequence else { return false }
         var count = 0
         var bytes = 0
         var kept: UInt64 = 0
@@ -146,12 +163,11 @@ extension ClassicQueue {
         }
         spill(behind: kept, &budget)
         // Everything that can be cooled is. There is nothing to do until a message arrives.
-        if cool(behind: kept, &budget) { cooledWith = lastSequence }
+        if cool(behind: kept, &budget) { cooling.doneAt = lastSequence }
         guard budget > 0 else { return true }
         if hasLate {
             // Start again at the head. Going back as soon as they arrive would keep cooling from the newest messages.
-            readyCooledUpTo = max(readyCooledUpTo, cooledUpTo)
-            (lateBytes, spilledUpTo, cooledUpTo, cooledWith) = (0, 0, 0, nil)
+            cooling = CoolingProgress(readyCooledUpTo: max(cooling.readyCooledUpTo, cooling.cooledUpTo))
         }
         return false
     }
@@ -159,32 +175,32 @@ extension ClassicQueue {
     /// A message has been put into `returned`. It must be checked for cooling even if later ones already were.
     func noteLate(_ entry: QueueEntry) {
         guard !entry.isCold else { return }
-        guard entry.sequence <= max(spilledUpTo, readyCooledUpTo) else { return cooledWith = nil }
-        lateBytes += Int(entry.bodyBytes) + MessageRecord.memoryBytes + Limits.fetchedOverhead
+        guard entry.sequence <= max(cooling.spilledUpTo, cooling.readyCooledUpTo) else { return cooling.doneAt = nil }
+        cooling.lateBytes += Int(entry.bodyBytes) + MessageRecord.memoryBytes + Limits.fetchedOverhead
     }
 
     /// Writes messages to the journal that are not there yet, so that they can be cooled later.
     private func spill(behind kept: UInt64, _ budget: inout Int) {
-        _ = replace(after: max(kept, spilledUpTo)) { entry in
+        _ = replace(after: max(kept, cooling.spilledUpTo)) { entry in
             // Let the disk catch up first.
             guard budget > 0, !node.store.isBusy,
-                let spilled = entry.isJournaled ? entry : node.store.spill(entry, of: self)
+                let spilled = entry.isJournaled ? entry : node.store.spill(entry, of: queue)
             else { return nil }
             budget -= 1
-            spilledUpTo = entry.sequence
+            cooling.spilledUpTo = entry.sequence
             return spilled
         }
     }
 
     /// Returns whether no message is left to be cooled.
     private func cool(behind kept: UInt64, _ budget: inout Int) -> Bool {
-        replace(after: max(kept, cooledUpTo)) { entry in
-            guard budget > 0, entry.sequence <= spilledUpTo,
+        replace(after: max(kept, cooling.cooledUpTo)) { entry in
+            guard budget > 0, entry.sequence <= cooling.spilledUpTo,
                 let cooled = entry.isCold ? entry : node.store.cooling.cooled(entry)
             else { return nil }
             budget -= 1
             if cooled.isCold, !entry.isCold { coldReady += 1 }
-            cooledUpTo = entry.sequence
+            cooling.cooledUpTo = entry.sequence
             return cooled
         }
     }
@@ -193,7 +209,7 @@ extension ClassicQueue {
     /// whether it never was.
     private func replace(after sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
         guard returned.replace(after: sequence, change) else { return false }
-        var place = ready.firstPlace(from: max(sequence, readyCooledUpTo) + 1) { $0.sequence }
+        var place = ready.firstPlace(from: max(sequence, cooling.readyCooledUpTo) + 1) { $0.sequence }
         while place < ready.count {
             guard let changed = change(ready[place]) else { return false }
             ready[place] = changed

@@ -4,7 +4,7 @@ extension ClassicQueue {
     /// the slice ended first or a message cannot be dead-lettered yet; the rest follows later.
     func dropExpired() -> Bool {
         // A mirror leaves that to its leader.
-        guard !isRemote else { return true }
+        guard queue.isLocal else { return true }
         var budget = Limits.sliceEntries
         while let expiry = firstExpiry, expiry < node.now.nanoseconds {
             guard budget > 0 else {
@@ -12,8 +12,8 @@ extension ClassicQueue {
                 return false
             }
             budget -= 1
-            guard mayHeadDie() else { return false }
-            if let entry = removeFirst() { node.die(entry, of: self, .expired) }
+            guard canDropHead() else { return false }
+            if let entry = removeFirst() { node.deadLetter(entry, of: queue, .expired) }
         }
         if readyCount == 0 { hasExpiring = false } else { watchHead() }
         return true
@@ -24,7 +24,7 @@ extension ClassicQueue {
     @inline(never)
     func noteExpiring() {
         // An internal queue holds committed messages for other nodes. They must not expire on the way.
-        guard !virtualHost.isInternal else { return }
+        guard !queue.virtualHost.isInternal else { return }
         hasExpiring = true
         watchHead()
     }
@@ -40,13 +40,13 @@ extension ClassicQueue {
     private func watch(until deadline: Instant) {
         if let watched = watchedExpiry, watched <= deadline { return }
         watchedExpiry = deadline
-        node.watch(self, until: deadline)
+        node.watch(queue, until: deadline)
     }
 
     /// The queue's timer has fired: for an expired head, or to retry dead-lettering.
     func expiryIsDue() {
         if let watched = watchedExpiry, watched <= node.now { watchedExpiry = nil }
-        timeToDie()
+        retryDeadLetteringIfDue()
         if hasExpiring { _ = dropExpired() }
         // Deliveries may have stopped because expired messages took the slice.
         if !isScheduled { schedule() }

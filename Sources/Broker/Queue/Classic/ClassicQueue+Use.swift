@@ -3,13 +3,14 @@ extension ClassicQueue {
     /// Restarts the `expires` countdown: the queue was declared again, read from, or lost a consumer.
     func touch() {
         lastUsed = node.now
-        if limits.expires != nil, consumers.isEmpty { watchUse() }
+        if limits.expires != nil, queue.consumers.isEmpty { watchUse() }
     }
 
     /// Whether the queue has been unused for as long as `expires` allows.
     var isUnusedTooLong: Bool {
-        if let quorum = distant as? QuorumQueue { return quorum.member?.isUnusedTooLong ?? false }
-        guard let lifetime = limits.expires, consumers.isEmpty, !isDeleted, !isRemote else { return false }
+        guard let lifetime = limits.expires, queue.consumers.isEmpty, !queue.isDeleted, queue.isLocal else {
+            return false
+        }
         return node.now.milliseconds(since: lastUsed) >= lifetime
     }
 
@@ -25,12 +26,12 @@ extension ClassicQueue {
     /// Sets the time of the next check. An earlier timer is ignored.
     func watchUse(again deadline: Instant) {
         watchedUse = deadline
-        node.watchUse(of: self, until: deadline)
+        node.watchUse(of: queue, until: deadline)
     }
 
     /// Sets a check for the end of the countdown, unless an earlier one is set: that one sets the next.
     func watchUse() {
-        guard let lifetime = limits.expires, consumers.isEmpty, !isDeleted, !isRemote else { return }
+        guard let lifetime = limits.expires, queue.consumers.isEmpty, !queue.isDeleted, queue.isLocal else { return }
         let deadline = lastUsed.advanced(milliseconds: lifetime)
         if let watchedUse, watchedUse <= deadline { return }
         watchUse(again: deadline)
@@ -47,7 +48,7 @@ extension Node {
     /// Restarts the `expires` countdown of all queues. While the node did not serve, no client could use them through it:
     /// that time does not count as unused.
     func restartLifetimes() {
-        for queue in queueList.slots { queue?.touch() }
+        for queue in queueList.slots { queue?.classic?.touch() }
         for member in quorum.sortedMembers { member.lease.renew(now) }
     }
 }

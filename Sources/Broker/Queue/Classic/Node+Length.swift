@@ -1,7 +1,7 @@
 /// Queues over their length (RabbitMQ, "Queue Length Limit").
 extension Node {
     /// Notes a queue over its length limit. Its oldest messages are dropped after this tick's deliveries.
-    func noteOverLength(_ queue: ClassicQueue) { overLength.append(queue) }
+    func noteOverLength(_ queue: Queue) { overLength.append(queue) }
 
     func dropOverLength() {
         guard !overLength.isEmpty else { return }
@@ -13,7 +13,7 @@ extension Node {
                 overLength += queues[place...]
                 break
             }
-            if !queue.isDeleted, !queue.dropHead(budget: &budget) { overLength.append(queue) }
+            if !queue.isDeleted, queue.stored?.dropHead(budget: &budget) == false { overLength.append(queue) }
         }
     }
 }

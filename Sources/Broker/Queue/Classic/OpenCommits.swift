@@ -48,6 +48,6 @@ extension ClassicQueue {
     /// A commit that has put messages in here is complete.
     func committed(_ number: UInt64) {
         openCommits.end(number)
-        if limits.limitsLength { noteLength() }
+        noteLength()
     }
 }

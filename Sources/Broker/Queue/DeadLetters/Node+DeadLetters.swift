@@ -7,7 +7,7 @@ internal import Journal
 struct RefusedMessage {
     /// Held by one reference.
     let record: RecordPosition
-    let queue: ClassicQueue
+    let queue: Queue
 }
 
 /// The dead-lettering budget of a tick, and the work that waits for the next one.
@@ -69,33 +69,34 @@ extension Node {
 
     /// Removes a message from its queue, and dead-letters it if the queue has a dead-letter exchange. Then the message
     /// must be in memory; see `ClassicQueue.isWhole`.
-    func die(_ entry: QueueEntry, of queue: ClassicQueue, _ reason: DeathReason) {
-        var awaited: Transaction.Publish?
+    func deadLetter(_ entry: QueueEntry, of queue: Queue, _ reason: DeathReason) {
+        var awaited: Publish?
         if let target = queue.deadLetters, !entry.isCold {
             // Another commit may have settled the body's other copies, and a crash undo that.
             let hasOtherCommits = store.openCommits > (store.currentCommit == nil ? 0 : 1)
             let mayMove = store.memory.references(to: entry.record) == 1 && !hasOtherCommits
-            awaited = deadLetter(
-                entry.record, of: queue, to: target, reason, movingChunks: mayMove, isAwaited: queue.mirrors != nil)
+            awaited = publishDeadLetter(
+                entry.record, of: queue, to: target, reason, movingChunks: mayMove, isAwaited: queue.mirrorLeader != nil
+            )
         }
         drop(entry, of: queue)
-        if let awaited { queue.mirrors?.deadLettered(entry, as: awaited) }
+        if let awaited { queue.mirrorLeader?.deadLettered(entry, as: awaited) }
     }
 
     /// Handles a message that a client rejected without requeueing.
-    func reject(_ entry: QueueEntry, of queue: ClassicQueue) {
-        guard queue.deadLetters != nil else { return drop(entry, of: queue) }
+    func reject(_ entry: QueueEntry, of queue: Queue) {
+        guard queue.deadLetters != nil, let classic = queue.classic else { return drop(entry, of: queue) }
         // A commit cannot postpone a dead letter: both must be journaled together.
-        let isInTime = committing != nil || mayDeadLetter && queue.dying.isEmpty && queue.isCommitted(entry)
-        guard isInTime, queue.isWhole(entry) else { return queue.letDie(entry) }
-        die(entry, of: queue, .rejected)
+        let isInTime = committing != nil || mayDeadLetter && classic.rejected.isEmpty && classic.isCommitted(entry)
+        guard isInTime, classic.isWhole(entry) else { return classic.deadLetterLater(entry) }
+        deadLetter(entry, of: queue, .rejected)
     }
 
     /// Dead-letters a message that a full queue refused. The caller keeps its reference to the record.
-    func dieRefused(_ record: RecordPosition, by queue: ClassicQueue) {
+    func deadLetterRefused(_ record: RecordPosition, by queue: Queue) {
         guard let target = queue.deadLetters else { return }
         if mayDeadLetter || mustDeadLetter, deadLetters.depth < Limits.deadLetterDepth {
-            _ = deadLetter(record, of: queue, to: target, .maxLength, movingChunks: false, isAwaited: false)
+            _ = publishDeadLetter(record, of: queue, to: target, .maxLength, movingChunks: false, isAwaited: false)
             return
         }
         // A refused dead letter can cause further refusals without end, so deeper ones wait for a later tick.
@@ -104,7 +105,7 @@ extension Node {
         deadLetters.refused.append(RefusedMessage(record: record, queue: queue))
         guard !deadLetters.isServingRefused else { return }
         deadLetters.isServingRefused = true
-        later(.control { $0.carryOnDeadLettering { $0.dieRefused() } })
+        later(.control { $0.carryOnDeadLettering { $0.deadLetterRefused() } })
     }
 
     /// Whether the refused message is a dead letter itself. Its old queue's record of it ends with this batch, so a crash
@@ -115,7 +116,7 @@ extension Node {
             || deadLetters.depth > 0 && deadLetters.messages > -Limits.deadLettersPerTick && !store.isBehind
     }
 
-    private func dieRefused() -> Bool {
+    private func deadLetterRefused() -> Bool {
         // What is left when the node stops is lost. Queues may go on refusing each other's messages, so this ends too.
         var extra = isShuttingDown ? Limits.refusedDeadLetters : 0
         while mayDeadLetter || extra > 0, let next = deadLetters.refused.first {
@@ -125,7 +126,7 @@ extension Node {
             guard isThere || isShuttingDown else { return false }
             deadLetters.refused.removeFirst()
             if isThere, let target = next.queue.deadLetters {
-                _ = deadLetter(
+                _ = publishDeadLetter(
                     next.record, of: next.queue, to: target, .maxLength, movingChunks: false, isAwaited: false)
             }
             store.release(next.record)
@@ -138,10 +139,10 @@ extension Node {
 
     /// Publishes a message as a dead letter. With `isAwaited`, returns the dead letter with a reference to its record;
     /// nil if no queue takes it.
-    private func deadLetter(
-        _ record: RecordPosition, of queue: ClassicQueue, to target: DeadLetterTarget, _ reason: DeathReason,
+    private func publishDeadLetter(
+        _ record: RecordPosition, of queue: Queue, to target: DeadLetterTarget, _ reason: DeathReason,
         movingChunks: Bool, isAwaited: Bool
-    ) -> Transaction.Publish? {
+    ) -> Publish? {
         let bytes = store.memory.bytes(of: record)
         let shape = MessageRecord.shape(of: bytes)
         guard let letter = letter(UnsafeRawPointer(bytes), shape, of: queue, to: target, reason) else { return nil }
@@ -157,15 +158,22 @@ extension Node {
             store.storeBody(UnsafeRawBufferPointer(start: bytes + shape.bodyOffset, count: shape.bodyBytes), in: fresh)
         }
         if isAwaited { store.memory.retain(fresh) }
-        post(fresh, letter, bodyBytes: shape.bodyBytes)
-        return isAwaited ? letter.publish(fresh, bodyBytes: shape.bodyBytes) : nil
+        let publish = letter.publish(fresh, bodyBytes: shape.bodyBytes)
+        if let committing {
+            // order-free: an array
+            for queue in letter.queues { committing.isAboutToFill(queue, bodyBytes: shape.bodyBytes) }
+        }
+        deadLetters.depth += 1
+        self.publish(publish, from: .deadLetter)
+        deadLetters.depth -= 1
+        return isAwaited ? publish : nil
     }
 
     /// Makes a dead letter of a message that a quorum queue dropped, in its log's format; nil if no queue takes it.
-    func publish(
-        ofDropped message: UnsafeRawBufferPointer, by queue: ClassicQueue, to target: DeadLetterTarget,
+    func deadLetter(
+        ofDropped message: UnsafeRawBufferPointer, by queue: Queue, to target: DeadLetterTarget,
         _ reason: DeathReason
-    ) -> Transaction.Publish? {
+    ) -> Publish? {
         guard let shape = MessageRecord.shape(journaled: message), !shape.isChunked, let base = message.baseAddress
         else { return nil }
         let start = base - MessageRecord.memoryBytes
@@ -180,19 +188,18 @@ extension Node {
         let key: [UInt8]
         let header: DeathHeader
         let route: Route
-        let queues: [ClassicQueue]
-        let deliveryMode: UInt8
+        let queues: [Queue]
+        let isPersistent: Bool
 
-        func publish(_ record: RecordPosition, bodyBytes: Int) -> Transaction.Publish {
-            Transaction.Publish(
-                record: record, route: route, queues: queues, deliveryMode: deliveryMode, bodyBytes: bodyBytes,
-                lifetime: nil, isMandatory: false)
+        func publish(_ record: RecordPosition, bodyBytes: Int) -> Publish {
+            let message = PublishedMessage(record: record, bodyBytes: bodyBytes, isPersistent: isPersistent)
+            return Publish(message: message, route: route, queues: queues)
         }
     }
 
     /// Nil if no queue takes the dead letter.
     private func letter(
-        _ record: UnsafeRawPointer, _ shape: MessageRecord.Shape, of queue: ClassicQueue, to target: DeadLetterTarget,
+        _ record: UnsafeRawPointer, _ shape: MessageRecord.Shape, of queue: Queue, to target: DeadLetterTarget,
         _ reason: DeathReason
     ) -> Letter? {
         deadLetters.messages -= 1
@@ -202,15 +209,9 @@ extension Node {
         let oldHeader = UnsafeRawBufferPointer(start: record + shape.headerOffset, count: shape.headerBytes)
         // A virtual host that is being deleted dead-letters nothing.
         guard virtualHosts[queue.virtualHost.name] === queue.virtualHost, let published = PublishMethod(key: old),
-            let scan = try? ContentHeaderScan(payload: oldHeader), let key = target.key(for: published.routingKey)
+            let scan = try? ContentHeaderScan(payload: oldHeader), let key = target.key(for: published.routingKey),
+            let route = route(key, in: queue.virtualHost)
         else { return nil }
-        let route = key.withUnsafeBytes { bytes in
-            PublishMethod(key: bytes).flatMap {
-                router.route(
-                    key: bytes, exchange: $0.exchange, routingKey: $0.routingKey, in: queue.virtualHost, node: self)
-            }
-        }
-        guard let route else { return nil }
         let header = DeathHeader(
             oldHeader, key: published, queue: queue.name, reason: reason,
             seconds: (now.nanoseconds &+ configuration.clockOffset) / 1_000_000_000,
@@ -222,14 +223,14 @@ extension Node {
         var queues = header.bytes.withUnsafeBytes { route.queues(for: $0) }
         if reason != .rejected { queues.removeAll { header.isCycle($0.name) } }
         guard !queues.isEmpty else {
-            _ = enqueue(
-                nil, on: route, to: [], deliveryMode: scan.deliveryMode, bodyBytes: 0, lifetime: nil, from: nil,
-                isMandatory: false)
+            // Counts as unroutable.
+            let message = PublishedMessage(record: nil, bodyBytes: 0, isPersistent: false)
+            publish(Publish(message: message, route: route, queues: []), from: .deadLetter)
             return nil
         }
         // Each queue keeps an entry for the dead letter, and there may be very many.
         deadLetters.bytes -= queues.count * MemoryLayout<QueueEntry>.stride
-        return Letter(key: key, header: header, route: route, queues: queues, deliveryMode: scan.deliveryMode)
+        return Letter(key: key, header: header, route: route, queues: queues, isPersistent: scan.deliveryMode == 2)
     }
 
     private func allocate(_ letter: Letter, bodyBytes: Int) -> RecordPosition {
@@ -245,26 +246,6 @@ extension Node {
             }
         }
         return record
-    }
-
-    /// Publishes a dead letter to its queues, on this node and on others.
-    private func post(_ record: RecordPosition, _ letter: Letter, bodyBytes: Int) {
-        deadLetters.depth += 1
-        defer { deadLetters.depth -= 1 }
-        if let committing {
-            for queue in letter.queues { committing.isAboutToFill(queue, bodyBytes: bodyBytes) }
-        }
-        enqueueEverywhere(
-            record, on: letter.route, to: letter.queues, deliveryMode: letter.deliveryMode, bodyBytes: bodyBytes,
-            lifetime: nil, from: nil, isCommitted: false
-        ) { posted, outbox in
-            // A dead letter of a commit is handed over with that commit.
-            if let committing {
-                committing.post(posted, to: outbox, isDeadLetter: true)
-            } else {
-                outbox.add(deadLetter: posted)
-            }
-        }
     }
 
 }

@@ -20,7 +20,7 @@ extension QuorumMember {
         guard !deadLettering.isWaiting else { return }
         let first = max(machine.deadLettersTaken, deadLettering.arrived)
         guard first < machine.deadLettersTaken + UInt64(machine.deadLetters.count) else { return }
-        guard let distant = node.quorum.queue(queue), !distant.isDeleted else { return }
+        guard let quorum = node.quorum.queue(queue), !quorum.isDeleted else { return }
         // Callbacks from an earlier term do nothing: each term begins again.
         let term = replica.group.term
         guard node.mayDeadLetter else {
@@ -30,7 +30,7 @@ extension QuorumMember {
                 return true
             }
         }
-        let (last, transaction) = transaction(after: first, of: distant)
+        let (last, transaction) = transaction(after: first, of: quorum)
         guard !transaction.publishes.isEmpty else { return haveArrived(upTo: last) }
         deadLettering.isWaiting = true
         let commit = TransactionEnd(committing: transaction) { [weak self] isWhole in
@@ -43,16 +43,16 @@ extension QuorumMember {
 
     /// The next dead letters with their new routing keys and headers, and the number of the last one that was looked
     /// at.
-    private func transaction(after first: UInt64, of distant: QuorumQueue) -> (last: UInt64, Transaction) {
+    private func transaction(after first: UInt64, of quorum: QuorumQueue) -> (last: UInt64, Transaction) {
         var transaction = Transaction()
         var last = first
         let end = machine.deadLettersTaken + UInt64(machine.deadLetters.count)
         while last < end, node.mayDeadLetter, transaction.publishes.count < Limits.sliceEntries {
             let entry = machine.deadLetters[Int(last - machine.deadLettersTaken)]
             last += 1
-            guard let target = distant.deadLetters, let reason = entry.dropReason else { continue }
+            guard let target = quorum.deadLetters, let reason = entry.dropReason else { continue }
             let publish = machine.batches.withBytes(of: entry) {
-                node.publish(ofDropped: $0, by: distant.queue, to: target, DeathReason(reason))
+                node.deadLetter(ofDropped: $0, by: quorum.queue, to: target, DeathReason(reason))
             }
             if let publish { transaction.publishes.append(publish) }
         }

@@ -45,9 +45,7 @@ extension QuorumQueue {
             throw .notImplemented(
                 "queue '\(queue.name)' in vhost '\(queue.virtualHost.name)' does not support global qos")
         }
-        let consumer = Consumer(
-            tag: consume.consumerTag, channel: channel, queue: queue, isAutomaticAck: consume.noAck,
-            isExclusive: consume.exclusive, prefetch: prefetch, arguments: consume.arguments)
+        let consumer = Consumer(consume, channel: channel, queue: queue, prefetch: prefetch)
         attach(consumer, of: reference, origin)
         return nil
     }
@@ -307,8 +305,6 @@ extension QuorumQueue {
         if case .prepare(let preparation) = request.kind { return preparation.answered(isWhole: true, in: node) }
         node.answer(request.origin, .failed(.noQueue(queue.name, queue.virtualHost.name)))
     }
-
-    func cancel(_ consumer: Consumer) -> Bool { false }
 
     func stopped(_ consumer: Consumer) {
         guard let subscription = subscriptions[consumer.subscription] else { return }

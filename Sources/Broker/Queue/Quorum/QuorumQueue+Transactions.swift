@@ -1,6 +1,6 @@
 /// The part of a quorum queue in transactions.
 extension QuorumQueue {
-    /// Adds one command. `CommitWaiter.distantEnded` tells the waiter when it has been applied.
+    /// Adds one command. `CommitWaiter.partEnded` tells the waiter when it has been applied.
     func enqueue(for waiter: any CommitWaiter, _ write: (inout QuorumBatch) -> Void) {
         finishSettling()
         commits.append((command(write), waiter))

@@ -9,7 +9,7 @@ internal import Journal
 /// A command stays here until the leader says that it is applied. After a change of leaders all remaining commands are
 /// sent again, and consumers ask for deliveries that they may have missed. The log skips commands that it has applied
 /// already, so a failover neither loses nor doubles a message.
-final class QuorumQueue: DistantQueue {
+final class QuorumQueue {
     /// A batch on its way.
     private struct Sent {
         let first: UInt64
@@ -18,7 +18,7 @@ final class QuorumQueue: DistantQueue {
     }
 
     /// Owns this object. Not used any more when the queue is deleted.
-    unowned let queue: ClassicQueue
+    unowned let queue: Queue
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
     let settings: QuorumSettings
@@ -54,7 +54,7 @@ final class QuorumQueue: DistantQueue {
     var readyCount = 0
     private(set) var isDeleted = false
 
-    init(_ queue: ClassicQueue, _ settings: QuorumSettings, deadLetters: DeadLetterTarget?, node: Node) {
+    init(_ queue: Queue, _ settings: QuorumSettings, deadLetters: DeadLetterTarget?, node: Node) {
         self.queue = queue
         self.settings = settings
         limits = settings.limits
@@ -62,7 +62,6 @@ final class QuorumQueue: DistantQueue {
         self.node = node
     }
 
-    var home: UInt32? { nil }
     var member: QuorumMember? { node.quorum.member(queue.id) }
     /// How many publishes of this node's clients wait to be confirmed.
     var waitingPublishes: Int { publishes.count }
@@ -315,7 +314,7 @@ final class QuorumQueue: DistantQueue {
         while let run = publishes.popFirst(through: number) { tell(run, isRefused: false) }
         while let commit = commits.first, commit.number <= number {
             commits.removeFirst()
-            commit.end.distantEnded(isDone: true, in: node)
+            commit.end.partEnded(isDone: true, in: node)
         }
     }
 
@@ -339,28 +338,27 @@ final class QuorumQueue: DistantQueue {
             return node.answer(run.publisher, isRefused ? .failed(.queueIsFull) : .done)
         }
         guard let channel = node.channel(reference), channel.phase == .open else { return }
-        channel.confirms.settle(run.publish, through: run.last, refused: isRefused)
-        channel.noteConfirms()
+        channel.settleConfirms(run.publish, through: run.last, isRefused: isRefused)
         guard !isRefused, let recorder = node.recorder, recorder.isWatching else { return }
         recorder.confirmed(queue: queue.id, count: Int(clamping: run.count), at: node.now)
     }
 
     // MARK: Publishing
 
-    func mustWait(_ connection: Connection) -> Bool {
+    /// Whether publishers must wait, because too many commands are on their way to the leader.
+    var isBackedUp: Bool {
         sentBytes > (node.quorum.isBackedUp ? Limits.quorumQueueShareBytes : Limits.quorumQueueBacklogBytes)
     }
 
-    func publish(_ message: DistantMessage, to queues: [ClassicQueue], from channel: Channel?, number: UInt64?) -> Bool
-    {
-        guard !isDeleted else { return false }
-        let taken = node.store.withJournaledBytes(of: message.record) { bytes in
-            self.command { $0.enqueue(bytes, isPersistent: message.deliveryMode == 2, lifetime: message.lifetime) }
+    /// Sends a message to the leader. `number` is that of the channel's publish in confirm mode: the leader's answer
+    /// settles it.
+    func publish(_ record: RecordPosition, _ message: PublishedMessage, from channel: Channel?, number: UInt64?) {
+        guard !isDeleted else { return }
+        let command = node.store.withJournaledBytes(of: record) { bytes in
+            self.command { $0.enqueue(bytes, isPersistent: message.isPersistent, lifetime: message.lifetime) }
         }
-        guard let command = taken else { return false }
-        guard let number, let channel else { return true }
+        guard let command, let number, let channel else { return }
         publishes.add(number, of: .channel(channel.reference), command: command)
-        return true
     }
 
     /// Answers a request of the control plane when the message that it has just published is in the queue, or when the
@@ -369,7 +367,7 @@ final class QuorumQueue: DistantQueue {
         publishes.add(1, of: .control(request), command: next - 1)
     }
 
-    func commit(_ end: TransactionEnd, of channel: Channel) -> Bool {
+    func commit(_ end: TransactionEnd) -> Bool {
         finishSettling()
         let last = next - 1
         guard !isDeleted, last > confirmed else { return false }
@@ -379,7 +377,7 @@ final class QuorumQueue: DistantQueue {
 
     // MARK: Settling
 
-    func settle(_ delivery: UnackedDelivery, _ settlement: Settlement, on channel: Channel) -> Bool {
+    func settle(_ delivery: UnackedDelivery, _ settlement: Settlement) -> Bool {
         let how: QuorumSettlement =
             switch settlement {
             case .ack: .ack
@@ -424,7 +422,7 @@ final class QuorumQueue: DistantQueue {
         (subscriptions, getters) = ([:], [:])
         // The waiting publishes count as confirmed, as in a classic queue: their messages were deleted, not lost.
         while let run = publishes.popFirst(through: .max) { tell(run, isRefused: false) }
-        while let commit = commits.popFirst() { commit.end.distantEnded(isDone: true, in: node) }
+        while let commit = commits.popFirst() { commit.end.partEnded(isDone: true, in: node) }
         while let waiting = requests.popFirst() { isGone(for: waiting.request) }
     }
 }

@@ -14,7 +14,7 @@ extension Relay {
     func settle(_ delivery: UnackedDelivery, _ settlement: Settlement, on channel: RelayChannel) -> Bool {
         let entry = delivery.entry
         guard entry.relay == number, !channel.isClosing,
-            delivery.tag > channel.lastForeignTag
+            delivery.tag > channel.lastEarlierTag
         else { return false }
         switch settlement {
         case .ack: send(BasicAck(deliveryTag: entry.sequence), on: channel)

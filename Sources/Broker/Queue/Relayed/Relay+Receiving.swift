@@ -94,11 +94,11 @@ extension Relay {
         case .queueDeleteOK(let deleteOK):
             guard let question = channel.question else { return }
             channel.question = nil
-            question.distant.hasBeenDeleted(.removed(messages: Int(deleteOK.messageCount)), for: question.origin)
+            question.relayed.hasBeenDeleted(.removed(messages: Int(deleteOK.messageCount)), for: question.origin)
             if channel.client == nil { close(channel) }
         case .txCommitOK:
             guard let end = channel.commits.popFirst() else { throw .malformed }
-            end?.distantEnded(isDone: true, in: node)
+            end?.partEnded(isDone: true, in: node)
         default: break
         }
     }
@@ -106,7 +106,7 @@ extension Relay {
     /// The home has accepted a consumer that moved there. If the consumer has ended or the queue has moved since, it is
     /// cancelled.
     private func began(_ consumer: Consumer, on channel: RelayChannel) {
-        guard consumer.isCancelled || consumer.queue.distant?.home != home else {
+        guard consumer.isCancelled || consumer.queue.relayed?.home != home else {
             return channel.consumers[consumer.tag] = consumer
         }
         channel.leaving[consumer.tag] = consumer
@@ -130,7 +130,7 @@ extension Relay {
             return answer(channel, .failed(.noQueue(question.queue.name, question.queue.virtualHost.name)))
         }
         channel.question = nil
-        question.distant.askAgain(request, from: question.origin, after: homeIndex)
+        question.relayed.askAgain(request, from: question.origin, after: homeIndex)
         if channel.client == nil { close(channel) }
     }
 
@@ -147,8 +147,7 @@ extension Relay {
         guard !numbers.isEmpty, let client = channel.client.flatMap(node.channel), client.phase == .open else {
             return
         }
-        for number in numbers { client.confirms.settle(number, through: number, refused: isRefused) }
-        client.noteConfirms()
+        for number in numbers { client.settleConfirms(number, through: number, isRefused: isRefused) }
         guard !isRefused else { return }
         for queue in watched { node.recorder?.confirmed(queue: queue, count: 1, at: node.now) }
     }
@@ -189,7 +188,7 @@ extension Relay {
             _ = try reader.readShortBytes()
             _ = try reader.readShortBytes()
             let key = Array(payload[keyStart..<payload.count - reader.remaining])
-            if !isDelivery { channel.question?.distant.heard(readyCount: Int(try reader.readUInt32())) }
+            if !isDelivery { channel.question?.relayed.heard(readyCount: Int(try reader.readUInt32())) }
             guard reader.remaining == 0 || channel.isClosing else { throw .malformed }
             channel.content = RelayChannel.Content(
                 purpose: isDelivery ? .delivery(consumer) : .answer, tag: tag, isRedelivered: isRedelivered,
@@ -210,7 +209,8 @@ extension Relay {
     }
 
     private func finishIfWhole(_ channel: RelayChannel) {
-        guard let content = channel.content, content.assembly.isWhole, let record = content.assembly.finish() else {
+        guard let content = channel.content, content.assembly.isWhole, let record = content.assembly.message.record
+        else {
             return
         }
         channel.content = nil

@@ -69,7 +69,7 @@ final class Relay {
         let reference = client.reference
         let channel =
             byClient[reference]
-            ?? open(preferring: client.number, for: reference, lastForeignTag: client.lastDeliveryTag)
+            ?? open(preferring: client.number, for: reference, lastEarlierTag: client.lastDeliveryTag)
         byClient[reference] = channel
         if client.isConfirming, !channel.isConfirming {
             channel.isConfirming = true
@@ -87,23 +87,23 @@ final class Relay {
     func known(_ reference: ChannelReference) -> RelayChannel? { byClient[reference] }
 
     /// Opens a channel that belongs to no client, for one request of the control plane or for a `TransactionOutbox`.
-    func openForControl() -> RelayChannel { open(preferring: 1, for: nil, lastForeignTag: 0) }
+    func openForControl() -> RelayChannel { open(preferring: 1, for: nil, lastEarlierTag: 0) }
 
     /// The channel for messages that the node itself publishes.
     func channelForPublishing() -> RelayChannel {
         if let known = publishing, channels[known.number] === known, !known.isClosing { return known }
-        let channel = open(preferring: 1, for: nil, lastForeignTag: 0)
+        let channel = open(preferring: 1, for: nil, lastEarlierTag: 0)
         publishing = channel
         return channel
     }
 
     private func open(
-        preferring number: UInt16, for reference: ChannelReference?, lastForeignTag: UInt64
+        preferring number: UInt16, for reference: ChannelReference?, lastEarlierTag: UInt64
     ) -> RelayChannel {
         var free = number
         // There is always a free number: a client has fewer channels than numbers, and few are closing at a time.
         while free == 0 || channels[free] != nil { free &+= 1 }
-        let channel = RelayChannel(number: free, client: reference, lastForeignTag: lastForeignTag)
+        let channel = RelayChannel(number: free, client: reference, lastEarlierTag: lastEarlierTag)
         channels[free] = channel
         send(ChannelOpen(), on: channel)
         return channel
@@ -133,7 +133,7 @@ final class Relay {
         channel.attaching.removeAll()
         channel.leaving.removeAll()
         // The home carries out a commit that it was asked for, but its result is not awaited any more.
-        for end in channel.commits { end?.distantEnded(isDone: false, in: node) }
+        for end in channel.commits { end?.partEnded(isDone: false, in: node) }
         channel.commits = []
         channel.transactions?.lost()
         channel.transactions = nil
@@ -167,7 +167,7 @@ final class Relay {
     }
 
     /// What is sent from here on refers to this queue: the home must know the queue before it reads that.
-    func needs(_ queue: ClassicQueue) { needs(queue.mirroring?.index ?? queue.id) }
+    func needs(_ queue: Queue) { needs(queue.mirroring?.index ?? queue.id) }
     func needs(_ index: UInt64) { neededIndex = max(neededIndex, index) }
 
     func noteSending() {
@@ -339,7 +339,7 @@ final class Relay {
                 // A message that counts as acknowledged goes on also if its queue has moved or is deleted: no node has
                 // it any more.
                 next.consumer.isAutomaticAck
-                    || !isHomeGone && !next.consumer.queue.isDeleted && next.consumer.queue.distant?.home == home
+                    || !isHomeGone && !next.consumer.queue.isDeleted && next.consumer.queue.relayed?.home == home
             else {
                 deliveries.removeFirst()
                 giveBack(next.entry, on: next.channel, isAutomaticAck: next.consumer.isAutomaticAck)
@@ -433,7 +433,7 @@ final class Relay {
                     client?.queueDeleted(under: consumer)
                 }
             }
-            if let question { question.distant.isDown(for: question) }
+            if let question { question.relayed.isDown(for: question) }
         }
         // Publishes without a confirm are counted as dropped. Transactions are sent again.
         if transactions == nil { node.counters.dropUnroutable &+= UInt64(max(0, unsent)) }

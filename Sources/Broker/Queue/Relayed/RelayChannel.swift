@@ -5,9 +5,9 @@ internal import DequeModule
 final class RelayChannel {
     /// A request that the home has not answered yet.
     struct Question {
-        /// Keeps the queue alive, because `distant` does not.
-        let queue: ClassicQueue
-        let distant: RelayedQueue
+        /// Keeps the queue alive, because `relayed` does not.
+        let queue: Queue
+        let relayed: RelayedQueue
         let origin: Origin
         /// The request, if the next leader can carry it out too.
         var request: Request?
@@ -35,7 +35,7 @@ final class RelayChannel {
     /// The client's channel; nil if the node itself uses the channel.
     let client: ChannelReference?
     /// Deliveries of the client up to this tag did not come through this channel, so it ignores their settlements.
-    let lastForeignTag: UInt64
+    let lastEarlierTag: UInt64
 
     var isConfirming = false
     var isTransactional = false
@@ -65,10 +65,10 @@ final class RelayChannel {
     /// Closed here; the home has not confirmed it yet.
     var isClosing = false
 
-    init(number: UInt16, client: ChannelReference?, lastForeignTag: UInt64) {
+    init(number: UInt16, client: ChannelReference?, lastEarlierTag: UInt64) {
         self.number = number
         self.client = client
-        self.lastForeignTag = lastForeignTag
+        self.lastEarlierTag = lastEarlierTag
     }
 
     /// Remembers the client's number of a publish that the home will confirm.

@@ -3,20 +3,24 @@ internal import Journal
 
 /// A classic queue whose messages are on another node, its home. Everything goes over the relay of the client that uses
 /// the queue.
-final class RelayedQueue: DistantQueue {
-    unowned let queue: ClassicQueue
+final class RelayedQueue {
+    /// Owns this object.
+    unowned let queue: Queue
     /// Unowned: the node outlives everything it owns.
     private unowned(unsafe) let node: Node
-    private let homeNode: UInt32
+    /// The number of the node that holds the messages.
+    let home: UInt32
+    /// This node's copy of the messages, if it mirrors the queue or once did.
+    var copy: ClassicQueue?
+    /// Ready messages, as last reported.
     private(set) var readyCount = 0
 
-    init(_ queue: ClassicQueue, on home: UInt32, node: Node) {
+    init(_ queue: Queue, on home: UInt32, copy: ClassicQueue?) {
         self.queue = queue
-        self.node = node
-        homeNode = home
+        node = queue.node
+        self.home = home
+        self.copy = copy
     }
-
-    var home: UInt32? { homeNode }
 
     private var relays: Relays? { node.cluster?.relays }
 
@@ -24,7 +28,7 @@ final class RelayedQueue: DistantQueue {
     private var downException: ProtocolException {
         guard queue.isDurable else { return .noQueue(queue.name, queue.virtualHost.name) }
         let names = node.cluster?.configuration.names ?? []
-        let name = names.indices.contains(Int(homeNode) - 1) ? names[Int(homeNode) - 1] : "\(homeNode)"
+        let name = names.indices.contains(Int(home) - 1) ? names[Int(home) - 1] : "\(home)"
         return ProtocolException(
             .notFound,
             "home node '\(name)' of durable queue '\(queue.name)' in vhost '\(queue.virtualHost.name)' is down or "
@@ -32,7 +36,7 @@ final class RelayedQueue: DistantQueue {
     }
 
     private func known(_ channel: Channel) -> (Relay, RelayChannel)? {
-        guard let relay = channel.connection.relays[homeNode], let inner = relay.known(channel.reference),
+        guard let relay = channel.connection.relays[home], let inner = relay.known(channel.reference),
             !inner.isClosing
         else { return nil }
         return (relay, inner)
@@ -40,20 +44,20 @@ final class RelayedQueue: DistantQueue {
 
     // MARK: Messages
 
-    func mustWait(_ connection: Connection) -> Bool { connection.relays[homeNode]?.mustWait() ?? false }
+    func isBackedUp(for connection: Connection) -> Bool { connection.relays[home]?.mustWait() ?? false }
 
-    func publish(_ message: DistantMessage, to queues: [ClassicQueue], from channel: Channel?, number: UInt64?) -> Bool
-    {
-        guard let channel else { return publish(message, to: queues) }
-        guard let relay = relays?.relay(of: channel.connection, to: homeNode) else {
-            if let number {
-                channel.confirms.settle(number, through: number, refused: true)
-                channel.noteConfirms()
-            } else {
-                node.counters.dropUnroutable &+= 1
-                channel.counters.dropUnroutable &+= 1
-            }
-            return false
+    /// Sends a message once for some queues of this home. `number` is that of the channel's publish in confirm mode: the
+    /// home's answer settles it. Without a channel the node itself publishes.
+    func publish(
+        _ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue], from channel: Channel?,
+        number: UInt64?
+    ) {
+        guard let channel else { return publish(record, message, to: queues) }
+        guard let relay = relays?.relay(of: channel.connection, to: home) else {
+            if let number { return channel.settleConfirms(number, through: number, isRefused: true) }
+            node.counters.dropUnroutable &+= 1
+            channel.counters.dropUnroutable &+= 1
+            return
         }
         let inner = relay.channel(for: channel)
         // order-free: an array
@@ -66,30 +70,24 @@ final class RelayedQueue: DistantQueue {
                 if !watched.isEmpty { inner.watch(number, to: watched) }
             }
         }
-        node.store.memory.retain(message.record)
+        node.store.memory.retain(record)
         relay.outbox.append(
             // order-free: an array
-            message.record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: inner.number)
+            record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: inner.number)
         relay.noteSending()
         relay.noteUse(of: inner)
-        return true
     }
 
     /// Publishes a message of the node itself. Without a confirm, the node does not learn whether the home took it.
-    private func publish(_ message: DistantMessage, to queues: [ClassicQueue]) -> Bool {
-        guard let relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: homeNode) else { return false }
+    private func publish(_ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue]) {
+        guard let relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: home) else { return }
         let inner = relay.channelForPublishing()
         // order-free: an array
         for queue in queues { relay.needs(queue) }
-        node.store.memory.retain(message.record)
+        node.store.memory.retain(record)
         // order-free: an array
-        relay.outbox.append(message.record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: inner.number)
+        relay.outbox.append(record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: inner.number)
         relay.noteSending()
-        return true
-    }
-
-    func settle(_ delivery: UnackedDelivery, _ settlement: Settlement, on channel: Channel) -> Bool {
-        channel.settleRelayed(delivery, settlement) == homeNode
     }
 
     func commit(_ end: TransactionEnd, of channel: Channel) -> Bool {
@@ -101,7 +99,7 @@ final class RelayedQueue: DistantQueue {
     /// Answers a request of the control plane when the message that the node has just published is in the queue: the
     /// home answers requests in order with publishes. No other home is asked, because it may lack the message.
     func answerWhenPublished(_ request: UInt64) {
-        guard let relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: homeNode) else {
+        guard let relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: home) else {
             let failure = Answer.failed(downException)
             return node.later(
                 .control { node in
@@ -111,19 +109,20 @@ final class RelayedQueue: DistantQueue {
         }
         let inner = relay.openForControl()
         relay.needs(queue)
-        inner.question = RelayChannel.Question(queue: queue, distant: self, origin: .control(request))
+        inner.question = RelayChannel.Question(queue: queue, relayed: self, origin: .control(request))
         relay.send(QueueDeclare(queue: queue.name, passive: true), on: inner)
     }
 
     // MARK: Consumers
 
+    /// A client cancels its consumer. Returns whether its answer must wait for deliveries that are on their way.
     func cancel(_ consumer: Consumer) -> Bool {
         // The home may still have to accept a consumer that moves there.
         guard let (relay, inner) = known(consumer.channel),
             inner.consumers[consumer.tag] === consumer || inner.attaching[consumer.tag] === consumer
         else { return false }
         inner.question = RelayChannel.Question(
-            queue: queue, distant: self, origin: .channel(consumer.channel.reference), cancelled: consumer.tag)
+            queue: queue, relayed: self, origin: .channel(consumer.channel.reference), cancelled: consumer.tag)
         relay.send(BasicCancel(consumerTag: consumer.tag), on: inner)
         return true
     }
@@ -142,7 +141,7 @@ final class RelayedQueue: DistantQueue {
     /// Starts a consumer at this home again, after the queue has moved here or the link was lost.
     func attach(_ consumer: Consumer) {
         let client = consumer.channel
-        guard client.phase == .open, let relay = relays?.relay(of: client.connection, to: homeNode) else { return }
+        guard client.phase == .open, let relay = relays?.relay(of: client.connection, to: home) else { return }
         let inner = relay.channel(for: client)
         guard inner.consumers[consumer.tag] == nil, inner.attaching[consumer.tag] == nil, !inner.isClosing else {
             return
@@ -160,7 +159,7 @@ final class RelayedQueue: DistantQueue {
             on: inner)
     }
 
-    func resume(_ consumer: Consumer) { consumer.channel.connection.relays[homeNode]?.resume() }
+    func resume(_ consumer: Consumer) { consumer.channel.connection.relays[home]?.resume() }
 
     // MARK: Requests
 
@@ -174,8 +173,8 @@ final class RelayedQueue: DistantQueue {
             guard !client.connection.isRelay else { return .moved }
         }
         let relay =
-            client.map { relays?.relay(of: $0.connection, to: homeNode) }
-            ?? relays?.relay(ofControlIn: queue.virtualHost.name, to: homeNode)
+            client.map { relays?.relay(of: $0.connection, to: home) }
+            ?? relays?.relay(ofControlIn: queue.virtualHost.name, to: home)
         guard let relay else {
             guard hasSuccessor else { throw downException }
             askAgain(request, from: origin)
@@ -183,7 +182,7 @@ final class RelayedQueue: DistantQueue {
         }
         let inner = client.map(relay.channel) ?? relay.openForControl()
         relay.needs(queue)
-        inner.question = RelayChannel.Question(queue: queue, distant: self, origin: origin, request: request)
+        inner.question = RelayChannel.Question(queue: queue, relayed: self, origin: origin, request: request)
         switch request {
         case .declareQueue: relay.send(QueueDeclare(queue: queue.name, passive: true), on: inner)
         case .deleteQueue(_, let ifUnused, let ifEmpty):
@@ -196,9 +195,7 @@ final class RelayedQueue: DistantQueue {
                 inner.prefetch = prefetch
                 relay.send(BasicQos(prefetchCount: UInt16(clamping: prefetch)), on: inner)
             }
-            inner.question?.consumer = Consumer(
-                tag: consume.consumerTag, channel: client, queue: queue, isAutomaticAck: consume.noAck,
-                isExclusive: consume.exclusive, prefetch: prefetch, arguments: consume.arguments)
+            inner.question?.consumer = Consumer(consume, channel: client, queue: queue, prefetch: prefetch)
             consume.noWait = false
             consume.queue = queue.name
             relay.send(consume, on: inner)
@@ -215,7 +212,7 @@ final class RelayedQueue: DistantQueue {
         guard let mirrors = node.cluster?.mirrors, let mirroring = queue.mirroring else { return false }
         let now = node.now.nanoseconds
         let before = now - min(now, Limits.proposalMilliseconds * 1_000_000)
-        return !mirrors.isDown(homeNode, at: before) && mirrors.successor(in: mirroring, of: queue) != nil
+        return !mirrors.isDown(home, at: before) && mirrors.successor(in: mirroring, of: queue) != nil
     }
 
     /// Carries a request out again at the present leader, once this node has applied the metadata up to an index.
@@ -223,17 +220,17 @@ final class RelayedQueue: DistantQueue {
         // The home has deleted the queue. Another queue may have the name by now.
         if queue.isDeleted, case .deleteQueue = request { return node.answer(origin, .removed(messages: 0)) }
         // Nothing would resume a request that waits at a deleted queue, or at one that this node leads by now.
-        guard !queue.isDeleted, queue.isRemote else {
+        guard !queue.isDeleted, !queue.isLocal else {
             return node.submit(request, from: origin, in: queue.virtualHost)
         }
-        queue.whenHeadIsThere(request, from: origin)
+        queue.postpone(request, from: origin)
         relays?.attachLater(to: queue, after: index)
     }
 
     /// The home went down before it answered.
     func isDown(for question: RelayChannel.Question) {
-        let isElsewhere = queue.isDeleted || queue.distant !== self
-        if let request = question.request, isElsewhere || hasSuccessor {
+        let hasMoved = queue.isDeleted || queue.relayed !== self
+        if let request = question.request, hasMoved || hasSuccessor {
             return askAgain(request, from: question.origin)
         }
         node.answer(question.origin, question.cancelled == nil ? .failed(downException) : .done)
@@ -247,6 +244,4 @@ final class RelayedQueue: DistantQueue {
     func hasBeenDeleted(_ answer: Answer, for origin: Origin) {
         if queue.isDeleted { node.answer(origin, answer) } else { queue.deletionsAwaited.append((origin, answer)) }
     }
-
-    func deleted() {}
 }

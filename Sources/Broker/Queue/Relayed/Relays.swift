@@ -146,7 +146,7 @@ final class Relays {
     /// The leader of a mirrored queue has lost consumers or requests of this node's clients, or has refused them: a node
     /// that is up again serves no client before its metadata has caught up. They go to the leader again after a pause. If
     /// the leader has changed, `index` says which metadata names the next one.
-    func attachLater(to queue: ClassicQueue, after index: UInt64 = 0) {
+    func attachLater(to queue: Queue, after index: UInt64 = 0) {
         unattended[queue.id] = max(index, unattended[queue.id] ?? 0)
         attachAt = attachAt ?? node.now.nanoseconds + Limits.mirrorReviewNanoseconds
     }
@@ -159,7 +159,7 @@ final class Relays {
         let waiting = unattended.sorted { $0.key < $1.key }
         unattended = [:]
         for (id, index) in waiting {
-            guard let queue = node.queue(id: id), let relayed = queue.distant as? RelayedQueue else { continue }
+            guard let queue = node.queue(id: id), let relayed = queue.relayed else { continue }
             guard index <= node.topologyIndex else {
                 attachLater(to: queue, after: index)
                 continue
@@ -168,7 +168,7 @@ final class Relays {
             for consumer in queue.activeConsumers where !consumer.channel.connection.isRelay {
                 relayed.attach(consumer)
             }
-            queue.resumeWaiting()
+            queue.retryPostponed()
         }
     }
 

@@ -109,11 +109,11 @@ final class ClusterNode: ClusterTransport {
     }
 
     func crash(_ ending: SurvivingDisk.Ending) {
-        guard let dying = node else { return }
+        guard let rejected = node else { return }
         world.trace.say { "\(world.clock) node \(number) crashes: \(ending)" }
         world.crashed(self, ending)
         life += 1
-        dying.wake = nil
+        rejected.wake = nil
         node = nil
         disk = disk.afterCrash(ending, &world.random)
         for link in world.links(of: self) { link.lost(self, ending) }

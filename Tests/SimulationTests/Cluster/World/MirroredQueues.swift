@@ -28,14 +28,15 @@ extension ClusterWorld {
             guard let mirroring = queues.first?.mirroring, queues.allSatisfy({ $0.mirroring == mirroring }) else {
                 throw ended("the nodes do not agree on who holds '\(known.name)'")
             }
-            guard let leader = queues.first(where: { !$0.isRemote }), leader.node.number == mirroring.leader.node else {
+            guard let leader = queues.first(where: { $0.isLocal }), leader.node.number == mirroring.leader.node else {
                 throw ended("nobody leads '\(known.name)'")
             }
             guard leader.unackedCount == 0 else { continue }
-            for queue in queues where mirroring.isInSync(queue.node.number) && queue.heldRanges != leader.heldRanges {
-                throw ended(
-                    "node \(queue.node.number) holds \(queue.heldRanges) of '\(known.name)', its leader"
-                        + " \(leader.heldRanges)")
+            let expected = leader.stored?.heldRanges ?? []
+            for queue in queues where mirroring.isInSync(queue.node.number) {
+                let held = queue.stored?.heldRanges ?? []
+                guard held != expected else { continue }
+                throw ended("node \(queue.node.number) holds \(held) of '\(known.name)', its leader \(expected)")
             }
         }
     }

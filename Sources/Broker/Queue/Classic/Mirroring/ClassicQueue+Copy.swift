@@ -15,9 +15,9 @@ extension ClassicQueue {
         let expiry = node.store.expiry(ofWall: message.wallExpiry)
         let isPersistent = UInt32(message.flags) & QueueEntry.persistent != 0
         var flags = UInt32(message.flags) & (QueueEntry.persistent | QueueEntry.redelivered)
-        let isKept = isPersistent && isDurable
+        let isKept = isPersistent && queue.isDurable
         if isKept {
-            let name = MessageName(queue: id, sequence: message.sequence)
+            let name = MessageName(queue: queue.id, sequence: message.sequence)
             flags |= node.store.journal(mirrored: record, as: name, wallExpiry: message.wallExpiry)
         }
         let entry = QueueEntry(
@@ -34,7 +34,7 @@ extension ClassicQueue {
         guard let entry = returned.remove(sequence) else { return }
         readyBytes -= Int(entry.bodyBytes)
         if entry.isCold { coldReady -= 1 }
-        node.drop(entry, of: self)
+        node.drop(entry, of: queue)
     }
 
     /// The leader has removed all messages of a range.
@@ -65,23 +65,28 @@ extension ClassicQueue {
     /// Empties the copy. The record `begunAnew` cancels all earlier records of the queue, so that the same messages can
     /// be written again.
     func beginCopyAnew() {
-        discardCopy()
-        guard node.store.journal.keepsBytes, isDurable else { return }
-        node.store.journalNewBeginning(of: self)
+        discardReady()
+        guard node.store.journal.keepsBytes, queue.isDurable else { return }
+        node.store.journalNewBeginning(of: queue)
         deliveredUpTo = 0
     }
 
-    /// Gives up the copy with all its messages.
-    func discardCopy() {
-        copy?.abandon()
-        node.discardReady(of: self)
+    /// Marks the messages that the old leader has delivered as redelivered; returns how many there are.
+    func markDeliveredCopies() -> Int {
+        let delivered = readyEntries(after: 0, through: deliveredUpTo, limit: .max)
+        for entry in delivered {
+            var marked = entry
+            marked.flags |= QueueEntry.redelivered
+            _ = returned.update(entry.sequence) { _ in marked }
+        }
+        return delivered.count
     }
 
     /// The leader has delivered everything up to a sequence at least once.
-    func noteDeliveredElsewhere(upTo sequence: UInt64) {
+    func leaderDelivered(upTo sequence: UInt64) {
         guard sequence > deliveredUpTo else { return }
         deliveredUpTo = sequence
-        if isDurable { node.store.noteDeliveries(of: self) }
+        if queue.isDurable { node.store.noteDeliveries(of: self) }
     }
 }
 

@@ -3,7 +3,7 @@ extension MirrorLeader {
     /// The changes to request now.
     func wanted(at time: UInt64) -> [MirrorChange] {
         guard let mirroring else { return [] }
-        if queue.mirrorPolicy?.synchronisesAutomatically == true { beginCopying() }
+        if queue.mirrorPolicy?.synchronisesAutomatically == true { beginSync() }
         var kinds: [MirrorChange.Kind] = []
         for home in mirroring.mirrors where isGone(home.node, at: time) { kinds.append(.lost(home.node)) }
         for mirror in mirroring.unsynchronised where !isHoldingBackMirrors {

@@ -8,7 +8,7 @@ enum MirrorWaiter {
     /// A transaction's commit.
     case commit(TransactionEnd)
     /// The end of a message whose dead letter is in this queue.
-    case death(MirroredDeath)
+    case deadLetter(MirroredDeadLetter)
 }
 
 /// The leader's side of a mirrored queue: a session with each mirror, and the confirms and commits that wait for them.
@@ -24,7 +24,7 @@ final class MirrorLeader {
     }
 
     /// Unowned: the queue outlives it.
-    unowned let queue: ClassicQueue
+    unowned let classic: ClassicQueue
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
     unowned(unsafe) let mirrors: Mirrors
@@ -53,16 +53,17 @@ final class MirrorLeader {
     /// The messages at the start of this epoch, until all mirrors that were in sync then are known to have them.
     private var held: [ClosedRange<UInt64>]
 
-    init(_ queue: ClassicQueue, _ mirroring: QueueMirroring, in mirrors: Mirrors) {
-        self.queue = queue
+    init(_ classic: ClassicQueue, _ mirroring: QueueMirroring, in mirrors: Mirrors) {
+        self.classic = classic
         self.mirrors = mirrors
         node = mirrors.node
         epoch = mirroring.epoch
-        held = queue.heldRanges
+        held = classic.heldRanges
         for home in mirroring.inSync { open(home.node, isCounted: true) }
         isComparing = !held.isEmpty && !sessions.isEmpty
     }
 
+    var queue: Queue { classic.queue }
     var mirroring: QueueMirroring? { queue.mirroring }
 
     /// Whether the queue must not deliver. The mirrors must first say which messages they lack: a delivered one could
@@ -72,7 +73,7 @@ final class MirrorLeader {
 
     private(set) var isComparing = false
     var isRefused = false
-    var copying: MirrorCopying?
+    var copying: MirrorSync?
 
     // MARK: Sessions
 
@@ -95,12 +96,12 @@ final class MirrorLeader {
         let begin: MirrorBegin
         if session.isCounted {
             session.phase = .comparing
-            begin = MirrorBegin(operation: 0, deliveredUpTo: queue.deliveredUpTo, held: held)
+            begin = MirrorBegin(operation: 0, deliveredUpTo: classic.deliveredUpTo, held: held)
         } else {
             session.phase = .streaming
-            session.predating = queue.heldCount
-            session.predatesThrough = queue.lastSequence
-            begin = MirrorBegin(operation: lastOperation, deliveredUpTo: queue.deliveredUpTo, held: nil)
+            session.predating = classic.heldCount
+            session.predatesThrough = classic.lastSequence
+            begin = MirrorBegin(operation: lastOperation, deliveredUpTo: classic.deliveredUpTo, held: nil)
         }
         mirrors.member.write(.mirrorBegin, queue.id, to: session.node) {
             header(session).encode(into: &$0)
@@ -116,7 +117,7 @@ final class MirrorLeader {
     private func close(_ session: MirrorSession) {
         session.end(in: node)
         sessions.removeAll { $0 === session }
-        if copying?.session === session { endCopying() }
+        if copying?.session === session { endSync() }
     }
 
     /// The metadata has changed the queue's mirrors in the same epoch.
@@ -211,11 +212,11 @@ final class MirrorLeader {
 
     /// The last message that has left the queue was dead-lettered. Until the dead letter is safe, the mirrors keep the
     /// message. `letter` has a reference to its record.
-    func deadLettered(_ entry: QueueEntry, as letter: Transaction.Publish) {
+    func deadLettered(_ entry: QueueEntry, as letter: Publish) {
         if ended.last == entry.sequence { ended.removeLast() }
-        node.committing?.awaitDeath()
+        node.committing?.awaitMirroredDeadLetter()
         node.store.whenDurable(
-            .death(MirroredDeath(of: entry.sequence, in: self, as: letter, commit: node.committing)))
+            .deadLetter(MirroredDeadLetter(of: entry.sequence, in: self, as: letter, commit: node.committing)))
     }
 
     /// The dead letter of a message is safe: the mirrors can drop the message.
@@ -290,7 +291,7 @@ final class MirrorLeader {
     /// Sends the mirrors what they have room for.
     func send() {
         isNoted = false
-        if copying?.hasReturned == true { copyingGoesOn() }
+        if copying?.hasReturned == true { continueSync() }
         flushEnded()
         // The transactions are in the order of their operations.
         let limit = open.first?.operation ?? .max
@@ -348,12 +349,12 @@ final class MirrorLeader {
             noteSending()
             release()
             if isFirst || session.joinsAt != nil, mirroring?.isInSync(peer) == false { mirrors.review() }
-            if copying?.session === session { copyingGoesOn() }
+            if copying?.session === session { continueSync() }
             return
         }
         guard session.phase == .comparing, let missing = MirrorRanges.decode(payload) else { throw .malformed }
         session.phase = .fetching
-        copy(missing.flatMap { queue.entries(in: $0) }, to: session)
+        copy(missing.flatMap { classic.entries(in: $0) }, to: session)
     }
 
     /// Sends a mirror the messages that it lacks, and then the operations since. Messages that are only on disk are read
@@ -369,18 +370,16 @@ final class MirrorLeader {
         }
         let cold = entries.filter(\.isCold)
         guard !cold.isEmpty else { return stream(warm, to: session) }
-        // Kept alive until the disk has answered: the queue may be deleted before.
-        let queue = queue
-        node.store.fetch(queue.pieces(of: cold)) { [self, warm] fetch, _ in
+        classic.fetch(cold) { [self, warm] fetch in
             var warm = warm
             var again: [QueueEntry] = []
             for (place, known) in cold.enumerated() {
                 // The message may have ended, and with it its place in the journal.
-                guard !queue.isDeleted, let entry = queue.entry(known.sequence) else { continue }
+                guard !queue.isDeleted, let entry = classic.entry(known.sequence) else { continue }
                 if !entry.isCold || entry.location != known.location {
                     // The queue has read it back, or compaction has moved it.
                     again.append(entry)
-                } else if let read = queue.warmed(entry, from: fetch, place) {
+                } else if let read = classic.warmed(entry, from: fetch, place) {
                     warm.append(read)
                 }
             }
@@ -408,7 +407,7 @@ final class MirrorLeader {
         guard !isOpen else { return }
         isComparing = false
         held = []
-        queue.goOnDelivering()
+        classic.resumeDeliveries()
     }
 
     // MARK: Waiting
@@ -448,11 +447,10 @@ final class MirrorLeader {
         switch waiter {
         case .confirm(let channel, let number):
             guard channel.phase == .open else { return }
-            channel.confirms.settle(number, through: number, refused: !isDone)
-            channel.noteConfirms()
+            channel.settleConfirms(number, through: number, isRefused: !isDone)
             if isDone, let recorder = node.recorder, recorder.isWatching { recorder.mirrored(queue, for: channel) }
-        case .commit(let end): end.distantEnded(isDone: isDone, in: node)
-        case .death(let death): death.goOn(isDone: isDone)
+        case .commit(let end): end.partEnded(isDone: isDone, in: node)
+        case .deadLetter(let letter): letter.goOn(isDone: isDone)
         }
     }
 }

@@ -49,7 +49,7 @@ extension Node {
     }
 }
 
-extension ClassicQueue {
+extension Queue {
     /// The mirroring settings of the queue's policy.
     var mirrorPolicy: MirrorPolicy? { settings.isQuorum ? nil : MirrorPolicy(node.effectivePolicy(of: self)) }
 }

@@ -23,7 +23,7 @@ final class Mirrors {
     /// Other nodes that were stopped cleanly, with their incarnations.
     private var stopped: [QueueHome] = []
     private var sending: [MirrorLeader] = []
-    private var acknowledging: [MirrorCopy] = []
+    private var acknowledging: [Mirror] = []
     private var waiting: [UInt64: [Waiting]] = [:]
     private var mayFeed = false
     private var seenIndex: UInt64 = 0
@@ -66,7 +66,7 @@ final class Mirrors {
     func peerUp(_ peer: UInt32) {
         stopped.removeAll { $0.node == peer }
         for queue in mirroredQueues {
-            queue.mirrors?.peerUp(peer)
+            queue.mirrorLeader?.peerUp(peer)
             if queue.home?.node == peer { queue.reattachConsumers() }
         }
         review()
@@ -79,13 +79,13 @@ final class Mirrors {
             if waiting[id]?.isEmpty == true { waiting[id] = nil }
         }
         for queue in mirroredQueues {
-            queue.mirrors?.peerDown(peer)
-            queue.copy?.peerDown(peer)
+            queue.mirrorLeader?.peerDown(peer)
+            queue.mirror?.peerDown(peer)
         }
         review()
     }
 
-    private var mirroredQueues: [ClassicQueue] {
+    private var mirroredQueues: [Queue] {
         node.queueList.slots.compactMap { $0 }.filter { $0.mirroring != nil }
     }
 
@@ -113,10 +113,10 @@ final class Mirrors {
                 return
             }
         case .mirrorRefused:
-            guard let leader = node.queue(id: frame.group)?.mirrors, header.epoch > leader.epoch else { return }
+            guard let leader = node.queue(id: frame.group)?.mirrorLeader, header.epoch > leader.epoch else { return }
             leader.refused()
         default:
-            guard let leader = node.queue(id: frame.group)?.mirrors, leader.epoch == header.epoch else { return }
+            guard let leader = node.queue(id: frame.group)?.mirrorLeader, leader.epoch == header.epoch else { return }
             try leader.take(frame, header, from: peer)
         }
     }
@@ -135,8 +135,10 @@ final class Mirrors {
             return true
         }
         // The metadata here knows this epoch, and only the leader that it names is obeyed.
-        guard header.epoch == mirroring.epoch, mirroring.leader.node == peer, let copy = queue.copy else { return true }
-        return try copy.take(kind, header, payload.dropFirst(MirrorHeader.byteCount), from: peer)
+        guard header.epoch == mirroring.epoch, mirroring.leader.node == peer, let mirror = queue.mirror else {
+            return true
+        }
+        return try mirror.take(kind, header, payload.dropFirst(MirrorHeader.byteCount), from: peer)
     }
 
     private func feed() {
@@ -165,21 +167,22 @@ final class Mirrors {
     func noteFeeding() { mayFeed = true }
 
     func noteSending(_ leader: MirrorLeader) { sending.append(leader) }
-    func noteAcknowledging(_ copy: MirrorCopy) { acknowledging.append(copy) }
+    func noteAcknowledging(_ mirror: Mirror) { acknowledging.append(mirror) }
 
     /// Whether there is more to send in the next tick.
     var isBusy: Bool { !sending.isEmpty }
 
     /// Called at the end of a tick: sends acknowledgements and operations.
     func send() {
-        let copies = acknowledging
+        let mirrors = acknowledging
         acknowledging.removeAll(keepingCapacity: true)
-        for copy in copies { copy.sendAcknowledgement() }
+        for mirror in mirrors { mirror.sendAcknowledgement() }
         let leaders = sending
         sending.removeAll(keepingCapacity: true)
         for leader in leaders { leader.send() }
         if node.isMirrorBehind {
-            guard !mirroredQueues.contains(where: { ($0.mirrors?.backlog ?? 0) > Limits.mirrorBacklogBytes / 2 }) else {
+            guard !mirroredQueues.contains(where: { ($0.mirrorLeader?.backlog ?? 0) > Limits.mirrorBacklogBytes / 2 })
+            else {
                 return
             }
             node.isMirrorBehind = false
@@ -191,7 +194,7 @@ final class Mirrors {
     }
 
     /// This node stops: waits for no mirror any more that has been sent everything.
-    func nodeStops() { for queue in mirroredQueues { queue.mirrors?.nodeStops() } }
+    func nodeStops() { for queue in mirroredQueues { queue.mirrorLeader?.nodeStops() } }
 
     // MARK: Deliveries
 
@@ -202,7 +205,7 @@ final class Mirrors {
         isDisowning = true
         node.visitUnacked(
             { _, entry, queue, _, _ in
-                !entry.isRelayed && queue.isForeign(entry) ? entry.disowned : nil
+                !entry.isRelayed && queue.isStale(entry) ? entry.disowned : nil
             },
             finished: { [self] _ in
                 isDisowning = false
@@ -234,10 +237,10 @@ final class Mirrors {
         let mayPromote = member.metadata.replica.isLeader
         for queue in node.queueList.slots {
             guard let queue, queue.mayBeMirrored else { continue }
-            if let leader = queue.mirrors {
+            if let leader = queue.mirrorLeader {
                 changes += leader.wanted(at: time)
                 if leader.isUnsettled { isUnsettled = true }
-            } else if !queue.isRemote {
+            } else if queue.isLocal {
                 changes += begun(queue)
             } else if let mirroring = queue.mirroring, mirroring.isMirrored, !member.isUp(mirroring.leader.node) {
                 // Only the leader of the metadata promotes a mirror. This node goes on looking, because it may become
@@ -273,7 +276,7 @@ final class Mirrors {
     }
 
     /// The changes that give a queue its first mirrors, if its policy wants any.
-    private func begun(_ queue: ClassicQueue) -> [MirrorChange] {
+    private func begun(_ queue: Queue) -> [MirrorChange] {
         guard queue.mirrorPolicy != nil, let mirroring = queue.mirroring ?? queue.initialMirroring else { return [] }
         return placement(of: queue, mirroring).compactMap(upHome).map {
             MirrorChange(queue: queue.id, epoch: mirroring.epoch, kind: .added($0))
@@ -282,7 +285,7 @@ final class Mirrors {
 
     /// The next leader of a queue whose leader is down: the oldest mirror in sync that is up, preferably one that has
     /// not restarted since it was in sync. If there is none and the policy allows it, a mirror that is not in sync.
-    func successor(in mirroring: QueueMirroring, of queue: ClassicQueue) -> QueueHome? {
+    func successor(in mirroring: QueueMirroring, of queue: Queue) -> QueueHome? {
         let up = mirroring.inSync.compactMap { home in upHome(home.node).map { (home, $0) } }
         if let same = up.first(where: { $0.0 == $0.1 }) { return same.1 }
         if let started = up.first { return started.1 }
@@ -295,7 +298,7 @@ final class Mirrors {
 
     /// If the policy names the nodes and the leader is none of them, a mirror in sync on a named node becomes the
     /// leader (RabbitMQ, "Classic Queue Mirroring": "Nodes" policy and migrating leaders).
-    func better(than leader: UInt32, of queue: ClassicQueue, _ mirroring: QueueMirroring) -> QueueHome? {
+    func better(than leader: UInt32, of queue: Queue, _ mirroring: QueueMirroring) -> QueueHome? {
         guard case .nodes(let names)? = queue.mirrorPolicy?.mode, !names.contains(node.nodeName(leader)),
             let mirror = mirroring.inSync.first(where: { names.contains(node.nodeName($0.node)) }),
             let next = upHome(mirror.node), member.metadata.applied.hasStarted(next)
@@ -304,7 +307,7 @@ final class Mirrors {
     }
 
     /// The nodes that should mirror a queue by its policy. Present mirrors are kept where the policy allows it.
-    func placement(of queue: ClassicQueue, _ mirroring: QueueMirroring) -> [UInt32] {
+    func placement(of queue: Queue, _ mirroring: QueueMirroring) -> [UInt32] {
         guard let policy = queue.mirrorPolicy else { return [] }
         return placement(policy, leader: mirroring.leader.node, known: mirroring.mirrors.map(\.node))
     }

@@ -40,7 +40,7 @@ extension Node {
     }
 
     /// A queue has been declared, with mirrors or without.
-    func beginMirrors(of queue: ClassicQueue) {
+    func beginMirrors(of queue: Queue) {
         guard let cluster, queue.mayBeMirrored else { return }
         if let home = queue.settings.home, !queue.settings.mirrors.isEmpty {
             queue.mirroringChanged(
@@ -54,12 +54,12 @@ extension Node {
         queuesByAge.compactMap { queue in queue.mirroring.map { (queue.id, $0) } }
     }
 
-    private var queuesByAge: [ClassicQueue] {
+    private var queuesByAge: [Queue] {
         queueList.slots.compactMap { $0 }.sorted { $0.id < $1.id }
     }
 
     /// Puts a promotion on the timeline.
-    func recordPromotion(of queue: ClassicQueue, wasInSync: Bool, requeued: Int) {
+    func recordPromotion(of queue: Queue, wasInSync: Bool, requeued: Int) {
         guard let recorder, isServing else { return }
         let kept = wasInSync ? "" : "it was not in sync: messages may be lost; "
         recorder.note(
@@ -70,7 +70,7 @@ extension Node {
     }
 
     /// Puts on the timeline which mirrors of a queue led here have gone, and which are in sync again.
-    func recordMirrors(of queue: ClassicQueue, _ old: QueueMirroring, _ new: QueueMirroring) {
+    func recordMirrors(of queue: Queue, _ old: QueueMirroring, _ new: QueueMirroring) {
         guard let recorder, let cluster, isServing else { return }
         func note(_ kind: ClusterTimeline.Event.Kind, _ home: QueueHome) {
             recorder.note(
@@ -86,8 +86,8 @@ extension Node {
     // MARK: Waiting
 
     /// The leaders of mirrored queues whose mirrors must have a publish before it is confirmed.
-    func mirrorsAwaited(_ queues: [ClassicQueue]) -> [MirrorLeader] {
+    func mirrorsAwaited(_ queues: [Queue]) -> [MirrorLeader] {
         // order-free: an array
-        queues.compactMap { $0.mirrors?.mustWait == true ? $0.mirrors : nil }
+        queues.compactMap { $0.mirrorLeader?.mustWait == true ? $0.mirrorLeader : nil }
     }
 }

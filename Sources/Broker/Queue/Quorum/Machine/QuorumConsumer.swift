@@ -17,7 +17,7 @@ final class QuorumConsumer {
 
     @exclusivity(unchecked) var isCancelled = false
     /// In the round of consumers that can take a delivery.
-    @exclusivity(unchecked) var isInRound = false
+    @exclusivity(unchecked) var isInRotation = false
     /// The sequence of its next delivery.
     @exclusivity(unchecked) var nextSequence: UInt64 = 1
     @exclusivity(unchecked) var held = HeldDeliveries()

@@ -34,7 +34,7 @@ extension QuorumMachine {
 
     private mutating func leaveRound(_ consumer: QuorumConsumer) {
         round.removeFirst()
-        consumer.isInRound = false
+        consumer.isInRotation = false
         if consumer.isCancelled { cancelledInRound -= 1 }
     }
 
@@ -156,8 +156,8 @@ extension QuorumMachine {
 
     @inline(__always)
     mutating func enterRound(_ consumer: QuorumConsumer) {
-        guard !consumer.isInRound, consumer.isListed, consumer.hasCredit else { return }
-        consumer.isInRound = true
+        guard !consumer.isInRotation, consumer.isListed, consumer.hasCredit else { return }
+        consumer.isInRotation = true
         round.append(consumer)
     }
 
@@ -167,7 +167,7 @@ extension QuorumMachine {
         consumer.isCancelled = true
         consumerCount -= 1
         if consumer.isExclusive { exclusiveCount -= 1 }
-        guard consumer.isInRound else { return }
+        guard consumer.isInRotation else { return }
         // The consumer leaves the round at its next turn, or together with the others when many are cancelled.
         cancelledInRound += 1
         if cancelledInRound > 64, cancelledInRound > round.count / 2 {

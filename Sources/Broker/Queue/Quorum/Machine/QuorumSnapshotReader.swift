@@ -109,16 +109,17 @@ extension QuorumMachine {
         for _ in 0..<(try reader.number(UInt32.self)) {
             let node: UInt32 = try reader.number()
             let id: UInt64 = try reader.number()
-            guard let consumer = origin(node)?.consumer(id), consumer.isListed, consumer.hasCredit, !consumer.isInRound
+            guard let consumer = origin(node)?.consumer(id), consumer.isListed, consumer.hasCredit,
+                !consumer.isInRotation
             else {
                 throw reader.error("a round of others than its consumers")
             }
-            consumer.isInRound = true
+            consumer.isInRotation = true
             round.append(consumer)
         }
         for origin in origins {
             // order-free: an array
-            for consumer in origin.consumers where consumer.isListed && consumer.hasCredit && !consumer.isInRound {
+            for consumer in origin.consumers where consumer.isListed && consumer.hasCredit && !consumer.isInRotation {
                 throw reader.error("a consumer left out of the round")
             }
         }

@@ -1,30 +1,30 @@
 internal import Journal
 
-/// Sends new mirrors the messages from before they joined; see `MirrorCopying`.
+/// Sends new mirrors the messages from before they joined; see `MirrorSync`.
 extension MirrorLeader {
     /// Starts to send a new mirror the earlier messages, one mirror at a time.
-    func beginCopying() {
-        guard copying == nil, !isComparing, queue.heldGets == 0,
+    func beginSync() {
+        guard copying == nil, !isComparing, queue.pendingGets == 0,
             let session = sessions.first(where: {
                 $0.phase == .streaming && $0.hasAnswered && $0.isBehind && !$0.isCounted
             })
         else { return }
-        copying = MirrorCopying(session, of: self, in: node)
-        copyingGoesOn()
+        copying = MirrorSync(session, of: self, in: node)
+        continueSync()
     }
 
     /// Continues the copying, and ends it once the mirror has everything.
-    func copyingGoesOn() {
+    func continueSync() {
         guard copying?.proceed() == true, let session = copying?.session else { return }
         session.predating = 0
         mirrors.review()
-        endCopying()
+        endSync()
     }
 
-    func endCopying() {
+    func endSync() {
         copying?.end()
         copying = nil
-        queue.goOnDelivering()
+        classic.resumeDeliveries()
     }
 
     /// Sends an earlier message to one mirror only.

@@ -1,5 +1,17 @@
 internal import Journal
 
+/// What the dead-lettering of a classic queue waits for.
+struct DeadLetterWait {
+    /// When to try again.
+    var retry: Instant?
+    /// Whether rejected messages are being read back.
+    var isFetching = false
+    /// Whether `resumeDeadLettering` will be called once a chunk has been read.
+    var isReadingChunks = false
+    /// What a deletion of the queue waits for: the dead letters up to a sequence, but only until a deadline.
+    var deletion: (sequence: UInt64, deadline: Instant)?
+}
+
 /// Dead-lettering from this queue. It can have to wait: the message must be in memory, and the node must have time and
 /// room for it.
 extension ClassicQueue {
@@ -9,99 +21,100 @@ extension ClassicQueue {
         guard entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes else { return true }
         // The chunks too: a target queue may refuse the dead letter, which is then dead-lettered again from memory.
         // One waiter is enough: it resumes everything that waits here.
-        let wasReading = isReadingChunks
-        isReadingChunks = true
+        let wasReading = deadLettering.isReadingChunks
+        deadLettering.isReadingChunks = true
+        let queue: Queue = queue
         let goOn: (Node) -> Void = { [self] _ in
-            isReadingChunks = false
-            goOnDying()
+            deadLettering.isReadingChunks = false
+            withExtendedLifetime(queue) { resumeDeadLettering() }
         }
         let isThere = node.store.bodies.hasChunks(of: entry.record, ready: wasReading ? nil : goOn)
-        if isThere { isReadingChunks = wasReading }
+        if isThere { deadLettering.isReadingChunks = wasReading }
         return isThere
     }
 
     /// Whether the first message can be dropped or dead-lettered now. If not, the queue retries later.
-    func mayHeadDie() -> Bool {
-        guard deadLetters != nil, let head = firstEntry else { return true }
+    func canDropHead() -> Bool {
+        guard queue.deadLetters != nil, let head = firstEntry else { return true }
         guard node.store.failure == nil else { return false }
         guard node.mayDeadLetter, isCommitted(head) else {
-            waitToDie()
+            retryDeadLetteringLater()
             return false
         }
         if coldReady > 0, !prepareHead() { return false }
         return isWhole(firstEntry ?? head)
     }
 
-    private func waitToDie() {
-        guard deathDeadline == nil else { return }
+    private func retryDeadLetteringLater() {
+        guard deadLettering.retry == nil else { return }
         // Retry in the next tick if this one has no budget left, or else after a pause.
         let pause = node.deadLetters.isTickFull ? 1 : Limits.deadLetterPauseNanoseconds
         let deadline = Instant(nanoseconds: node.now.nanoseconds + pause)
-        deathDeadline = deadline
-        node.watch(self, until: deadline)
+        deadLettering.retry = deadline
+        node.watch(queue, until: deadline)
     }
 
     /// Retries dead-lettering if it is time.
-    func timeToDie() {
-        guard let deadline = deathDeadline, deadline <= node.now else { return }
-        deathDeadline = nil
-        letDie()
-        if limits.limitsLength { noteLength() }
-        resumeWaiting()
+    func retryDeadLetteringIfDue() {
+        guard let deadline = deadLettering.retry, deadline <= node.now else { return }
+        deadLettering.retry = nil
+        deadLetterRejected()
+        noteLength()
+        queue.retryPostponed()
     }
 
-    /// Whether the queue must not be deleted yet: messages that have died wait to be dead-lettered, and would end with
+    /// Whether the queue must not be deleted yet: messages wait to be dead-lettered, and would end with
     /// it. The request is then carried out again. It does not wait for messages that expire or become surplus later: a
     /// busy queue always has some. Nor does it wait for ever, because clients may go on rejecting, the target may be
     /// stuck, and messages may go in circles.
     func mustWait(toCarryOut request: Request, from origin: Origin) -> Bool {
         let wait =
-            deletionWait
+            deadLettering.deletion
             ?? (sequence: lastDead, deadline: node.now.advanced(milliseconds: Limits.deletionMilliseconds))
         guard isDeadLettering(through: wait.sequence), node.now < wait.deadline, node.store.failure == nil else {
-            deletionWait = nil
+            deadLettering.deletion = nil
             return false
         }
-        deletionWait = wait
-        whenHeadIsThere(request, from: origin)
-        waitToDie()
+        deadLettering.deletion = wait
+        queue.postpone(request, from: origin)
+        retryDeadLetteringLater()
         return true
     }
 
     /// Retries dead-lettering after messages were read back.
-    func goOnDying() {
-        guard !isDeleted else { return dropDying() }
-        letDie()
+    func resumeDeadLettering() {
+        guard !queue.isDeleted else { return dropRejected() }
+        deadLetterRejected()
         expiryIsDue()
-        if limits.limitsLength { noteLength() }
+        noteLength()
     }
 
     // MARK: Rejected messages
 
     /// Keeps a rejected message that cannot be dead-lettered yet.
-    func letDie(_ entry: QueueEntry) {
-        dying.insert(entry)
-        waitToDie()
+    func deadLetterLater(_ entry: QueueEntry) {
+        rejected.insert(entry)
+        retryDeadLetteringLater()
     }
 
     /// Dead-letters the waiting rejected messages, as far as possible.
-    func letDie() {
-        while let entry = dying.first {
+    func deadLetterRejected() {
+        while let entry = rejected.first {
             guard node.store.failure == nil else { return }
-            guard node.mayDeadLetter, isCommitted(entry) else { return waitToDie() }
-            guard !entry.isCold else { return fetchDying() }
+            guard node.mayDeadLetter, isCommitted(entry) else { return retryDeadLetteringLater() }
+            guard !entry.isCold else { return fetchRejected() }
             guard isWhole(entry) else { return }
-            _ = dying.popFirst()
-            node.die(entry, of: self, .rejected)
+            _ = rejected.popFirst()
+            node.deadLetter(entry, of: queue, .rejected)
         }
     }
 
     /// Reads back the next cold rejected messages, one run at a time.
-    private func fetchDying() {
-        guard !isFetchingDying else { return }
+    private func fetchRejected() {
+        guard !deadLettering.isFetching else { return }
         var asked: [QueueEntry] = []
         var bytes = 0
-        _ = dying.visit(limit: Limits.deadLettersPerTick) { entry in
+        _ = rejected.visit(limit: Limits.deadLettersPerTick) { entry in
             guard bytes < Limits.fetchedBytes else { return false }
             if entry.isCold {
                 asked.append(entry)
@@ -109,23 +122,23 @@ extension ClassicQueue {
             }
             return true
         }
-        isFetchingDying = true
-        node.store.fetch(pieces(of: asked)) { [self] fetch, _ in
-            isFetchingDying = false
-            guard !isDeleted else { return dropDying() }
+        deadLettering.isFetching = true
+        fetch(asked) { [self] fetch in
+            deadLettering.isFetching = false
+            guard !queue.isDeleted else { return dropRejected() }
             for (index, known) in asked.enumerated() {
-                _ = dying.update(known.sequence) { [self] entry in
+                _ = rejected.update(known.sequence) { [self] entry in
                     // The journal may have moved the message meanwhile.
                     guard entry.isCold, entry.location == known.location else { return nil }
                     return warmed(entry, from: fetch, index)
                 }
             }
-            letDie()
+            deadLetterRejected()
         }
     }
 
     /// Drops the waiting rejected messages: the queue is deleted, or another node leads it now.
-    func dropDying() {
-        while let entry = dying.popFirst() { node.drop(entry, of: self) }
+    func dropRejected() {
+        while let entry = rejected.popFirst() { node.drop(entry, of: queue) }
     }
 }

@@ -3,11 +3,12 @@ internal import Journal
 /// Sends a new mirror the messages from before it joined (RabbitMQ, "Classic Queue Mirroring": `ha-sync-mode`),
 /// including those that clients hold unacknowledged. Meanwhile the queue delivers nothing, as in RabbitMQ, so that
 /// ready messages stay ready.
-final class MirrorCopying {
+final class MirrorSync {
     let session: MirrorSession
     /// Unowned: not used once the copying is over.
     private unowned(unsafe) let leader: MirrorLeader
-    private let queue: ClassicQueue
+    private let queue: Queue
+    private let classic: ClassicQueue
     private let node: Node
     /// Messages that have been sent and are still in the queue.
     private var copied: Set<UInt64> = []
@@ -32,6 +33,7 @@ final class MirrorCopying {
         self.leader = leader
         self.node = node
         queue = leader.queue
+        classic = leader.classic
     }
 
     func end() { isOver = true }
@@ -44,18 +46,19 @@ final class MirrorCopying {
         while !givenBack.isEmpty, session.backlog < Limits.mirrorWindowBytes {
             let part = Array(givenBack.suffix(Limits.mirrorCopiedPerSlice))
             givenBack.removeLast(part.count)
-            read(part.compactMap { queue.entry($0.sequence) }, isCertain: true) { [self] in queue.entry($0.sequence) }
+            read(part.compactMap { classic.entry($0.sequence) }, isCertain: true) { [self] in classic.entry($0.sequence)
+            }
             if isReading { return false }
         }
         while !hasSeenReady, session.backlog < Limits.mirrorWindowBytes {
-            let entries = queue.readyEntries(
+            let entries = classic.readyEntries(
                 after: lookedUpTo, through: session.predatesThrough, limit: Limits.mirrorCopiedPerSlice)
             guard let last = entries.last else {
                 hasSeenReady = true
                 break
             }
             lookedUpTo = last.sequence
-            read(entries, isCertain: true) { [self] entry in queue.entry(entry.sequence) }
+            read(entries, isCertain: true) { [self] entry in classic.entry(entry.sequence) }
             if isReading { return false }
         }
         if hasSeenReady, !hasSeenHeld {
@@ -76,13 +79,13 @@ final class MirrorCopying {
         func look(at entry: QueueEntry) {
             if entry.isCold { cold.append(entry) } else { copy(entry) }
         }
-        _ = queue.dying.visit(limit: .max) { entry in
+        _ = classic.rejected.visit(limit: .max) { entry in
             look(at: entry)
             return true
         }
         node.visitUnacked(
             { [self] _, entry, other, _, _ in
-                if other === queue, !queue.isForeign(entry), !entry.isRelayed { look(at: entry) }
+                if other === queue, !queue.isStale(entry), !entry.isRelayed { look(at: entry) }
                 return nil
             },
             finished: { [self] _ in
@@ -106,7 +109,7 @@ final class MirrorCopying {
         }
         if !isReading {
             hasSeenHeld = true
-            leader.copyingGoesOn()
+            leader.continueSync()
         }
     }
 
@@ -125,7 +128,7 @@ final class MirrorCopying {
         for entry in entries where !entry.isCold { copy(entry) }
         guard !cold.isEmpty else { return }
         isReading = true
-        node.store.fetch(queue.pieces(of: cold)) { [self] fetch, _ in
+        classic.fetch(cold) { [self] fetch in
             isReading = false
             guard !isOver, !queue.isDeleted else { return }
             var again: [QueueEntry] = []
@@ -138,7 +141,7 @@ final class MirrorCopying {
                     again.append(now)
                 } else if let warm = isCertain
                     // Compaction may have moved an unacknowledged message: that it is missing here is no failure.
-                    ? queue.warmed(entry, from: fetch, place) : try? queue.found(entry, in: fetch, place)
+                    ? classic.warmed(entry, from: fetch, place) : try? classic.found(entry, in: fetch, place)
                 {
                     copy(warm)
                     node.store.release(warm.record)
@@ -148,7 +151,7 @@ final class MirrorCopying {
             }
             if !again.isEmpty { return read(again, isCertain: isCertain, current, completed: completed) }
             completed(isWhole)
-            leader.copyingGoesOn()
+            leader.continueSync()
         }
     }
 

@@ -2,9 +2,9 @@ internal import Journal
 
 /// A mirror's side of the link to the leader: how far the mirror has followed.
 ///
-/// The messages themselves are in the queue object, in order, and only the leader's operations change them. To become
+/// The messages themselves are in `copy`, in order, and only the leader's operations change them. To become
 /// the leader, this node only has to start delivering.
-final class MirrorCopy {
+final class Mirror {
     /// A message whose chunks have not all arrived.
     private struct Assembly {
         let message: MirrorOperation.Message
@@ -15,7 +15,7 @@ final class MirrorCopy {
     }
 
     /// Unowned: not used after `end`, when the queue may be gone.
-    unowned let queue: ClassicQueue
+    private unowned let copy: ClassicQueue
     /// Unowned: the node outlives everything it owns.
     private unowned(unsafe) let node: Node
     private unowned(unsafe) let mirrors: Mirrors
@@ -31,8 +31,8 @@ final class MirrorCopy {
     /// Whether the leader has begun a session.
     private(set) var hasBegun = false
 
-    init(_ queue: ClassicQueue, in mirrors: Mirrors) {
-        self.queue = queue
+    init(_ copy: ClassicQueue, in mirrors: Mirrors) {
+        self.copy = copy
         self.mirrors = mirrors
         node = mirrors.node
     }
@@ -79,17 +79,17 @@ final class MirrorCopy {
         safe = 0
         awaited = 0
         if let held = begin.held {
-            let missing = queue.keepOnly(held)
+            let missing = copy.keepOnly(held)
             hasWritten = true
-            mirrors.member.write(.mirrorMissing, queue.id, to: leader) {
+            mirrors.member.write(.mirrorMissing, copy.queue.id, to: leader) {
                 header.encode(into: &$0)
                 MirrorRanges.encode(missing, into: &$0)
             }
         } else {
-            queue.beginCopyAnew()
+            copy.beginCopyAnew()
             hasWritten = true
         }
-        queue.noteDeliveredElsewhere(upTo: begin.deliveredUpTo)
+        copy.leaderDelivered(upTo: begin.deliveredUpTo)
         acknowledge()
     }
 
@@ -108,7 +108,7 @@ final class MirrorCopy {
             guard (bytes.count - 4) / 8 >= count else { throw .malformed }
             for place in 0..<count {
                 guard let sequence = bytes.number(at: 4 + 8 * place) else { throw .malformed }
-                queue.endCopy(of: sequence)
+                copy.endCopy(of: sequence)
             }
             bytes = bytes.dropFirst(4 + 8 * count)
             done = operation
@@ -116,12 +116,12 @@ final class MirrorCopy {
             guard let range = MirrorRanges.decode(UnsafeRawBufferPointer(rebasing: bytes.prefix(16)))?.first else {
                 throw .malformed
             }
-            queue.endCopies(in: range)
+            copy.endCopies(in: range)
             bytes = bytes.dropFirst(16)
             done = operation
         case .delivered:
             guard let sequence = bytes.number(at: 0) else { throw .malformed }
-            queue.noteDeliveredElsewhere(upTo: sequence)
+            copy.leaderDelivered(upTo: sequence)
             bytes = bytes.dropFirst(8)
             done = operation
         }
@@ -162,7 +162,7 @@ final class MirrorCopy {
     }
 
     private func finish(_ assembly: Assembly) {
-        if queue.addCopy(assembly.record, assembly.shape, assembly.message) { hasWritten = true }
+        if copy.addCopy(assembly.record, assembly.shape, assembly.message) { hasWritten = true }
         done = max(done, assembly.operation)
     }
 
@@ -192,8 +192,8 @@ final class MirrorCopy {
 
     func sendAcknowledgement() {
         isNoted = false
-        guard header.epoch > 0, !queue.isDeleted else { return }
-        mirrors.member.write(.mirrorAcknowledged, queue.id, to: leader) {
+        guard header.epoch > 0, !copy.queue.isDeleted else { return }
+        mirrors.member.write(.mirrorAcknowledged, copy.queue.id, to: leader) {
             header.encode(into: &$0)
             $0.appendNumber(safe)
         }

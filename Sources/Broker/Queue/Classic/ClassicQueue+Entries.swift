@@ -1,0 +1,105 @@
+internal import Journal
+
+/// Restoring messages from the journal, and finding them by sequence.
+extension ClassicQueue {
+    /// Restores one message from the journal. Call it in the order of the sequences.
+    func restore(_ entry: QueueEntry) {
+        ready.append(entry)
+        readyBytes += Int(entry.bodyBytes)
+        if entry.isCold { coldReady += 1 }
+        lastSequence = max(lastSequence, entry.sequence)
+        // The body is only on disk: there is nothing to cool.
+        cooling.cooledUpTo = entry.sequence
+        cooling.spilledUpTo = entry.sequence
+        if entry.expiry != QueueEntry.never { noteExpiring() }
+    }
+
+    /// Finishes the restore with the highest sequences found in the journal.
+    func restored(lastSequence: UInt64, deliveredUpTo: UInt64) {
+        self.lastSequence = lastSequence
+        self.deliveredUpTo = deliveredUpTo
+        noteLength()
+    }
+
+    /// The waiting message with this sequence; nil if it has left the queue.
+    func entry(_ sequence: UInt64) -> QueueEntry? {
+        let place = ready.firstPlace(from: sequence) { $0.sequence }
+        if place < ready.count, ready[place].sequence == sequence { return ready[place] }
+        return returned.entry(sequence) ?? rejected.entry(sequence)
+    }
+
+    /// Changes the waiting message with this sequence. Returns whether it was there and `change` returned something.
+    func update(_ sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
+        let place = ready.firstPlace(from: sequence) { $0.sequence }
+        if place < ready.count, ready[place].sequence == sequence {
+            guard let changed = change(ready[place]) else { return false }
+            ready[place] = changed
+            return true
+        }
+        return returned.update(sequence, change) || rejected.update(sequence, change)
+    }
+
+    /// Visits at most `limit` returned messages in the order of their sequences, until `visit` returns false. Returns
+    /// whether it never did.
+    func visitReturned(limit: Int, _ visit: (QueueEntry) -> Bool) -> Bool { returned.visit(limit: limit, visit) }
+
+    /// Sequences of all unsettled messages; complete only while clients hold none.
+    var heldRanges: [ClosedRange<UInt64>] {
+        var ranges = returned.sequenceRuns
+        for place in 0..<ready.count {
+            let sequence = ready[place].sequence
+            if let last = ranges.last, last.upperBound + 1 == sequence {
+                ranges[ranges.count - 1] = last.lowerBound...sequence
+            } else {
+                ranges.append(sequence...sequence)
+            }
+        }
+        return ranges
+    }
+
+    /// Number of unsettled messages.
+    var heldCount: Int { readyCount + rejected.count + queue.unackedCount + queue.pendingGets }
+
+    /// The ready messages in a range of sequences.
+    func entries(in range: ClosedRange<UInt64>) -> [QueueEntry] {
+        // Sequences begin with 1.
+        readyEntries(after: max(range.lowerBound, 1) - 1, through: range.upperBound, limit: .max)
+    }
+
+    /// The next ready messages behind a sequence, up to another one.
+    func readyEntries(after sequence: UInt64, through last: UInt64, limit: Int) -> [QueueEntry] {
+        var found: [QueueEntry] = []
+        returned.visit(after: sequence) { entry in
+            guard entry.sequence <= last, found.count < limit else { return false }
+            found.append(entry)
+            return true
+        }
+        // All requeued messages come before those that were never delivered.
+        var place = ready.firstPlace(from: sequence + 1) { $0.sequence }
+        while found.count < limit, place < ready.count, ready[place].sequence <= last {
+            if ready[place].sequence > sequence { found.append(ready[place]) }
+            place += 1
+        }
+        return found
+    }
+
+    /// Number of ready messages up to a sequence.
+    func readyCount(through sequence: UInt64) -> Int {
+        var count = ready.firstPlace(from: sequence + 1) { $0.sequence }
+        if !ready.isEmpty, ready.first.sequence > sequence { count = 0 }
+        _ = returned.visit(limit: .max) { entry in
+            guard entry.sequence <= sequence else { return false }
+            count += 1
+            return true
+        }
+        return count
+    }
+
+    /// The sequences of all ready messages, as ranges without any other message.
+    var readyRanges: [ClosedRange<UInt64>] {
+        var ranges = returned.sequenceRuns
+        // Returned messages have lower sequences than those in `ready`.
+        if !ready.isEmpty { ranges.append(ready.first.sequence...lastSequence) }
+        return ranges
+    }
+}

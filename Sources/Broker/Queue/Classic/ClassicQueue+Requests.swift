@@ -1,0 +1,57 @@
+internal import AMQP
+internal import Journal
+
+/// Requests about a classic queue on this node.
+extension ClassicQueue {
+    /// See `Queue.carryOut`.
+    func carryOut(_ request: Request, from origin: Origin) throws(ProtocolException) -> Answer? {
+        switch request {
+        case .declareQueue:
+            touch()
+            return .declared(queue: queue.name, messages: readyCount, consumers: queue.consumers.count)
+        case .deleteQueue(_, let ifUnused, let ifEmpty):
+            if ifUnused, !queue.consumers.isEmpty {
+                deadLettering.deletion = nil
+                throw refusedDeletion("in use")
+            }
+            if mustWait(toCarryOut: request, from: origin) { return nil }
+            if ifEmpty, readyCount > 0 { throw refusedDeletion("not empty") }
+            return node.proposeDeletion(of: queue, from: origin)
+        case .purgeQueue:
+            let count = readyCount
+            discardReady()
+            return .removed(messages: count)
+        case .consume(_, let consume, let prefetch): return try subscribe(consume, prefetch: prefetch, from: origin)
+        case .get: return try get(request, from: origin)
+        case .declareExchange, .deleteExchange, .bind, .unbind, .reap: return .done
+        }
+    }
+
+    private func refusedDeletion(_ reason: String) -> ProtocolException {
+        ProtocolException(.preconditionFailed, "queue '\(queue.name)' in vhost '\(queue.virtualHost.name)' \(reason)")
+    }
+
+    private func subscribe(
+        _ consume: BasicConsume, prefetch: Int, from origin: Origin
+    ) throws(ProtocolException) -> Answer {
+        guard case .channel(let reference) = origin, let channel = node.channel(reference) else { return .done }
+        if queue.hasExclusiveConsumer || (consume.exclusive && !queue.consumers.isEmpty) {
+            throw node.exclusiveUse(queue)
+        }
+        return .consuming(Consumer(consume, channel: channel, queue: queue, prefetch: prefetch), queue)
+    }
+
+    private func get(_ request: Request, from origin: Origin) throws(ProtocolException) -> Answer? {
+        touch()
+        if let entry = takeFirst() { return .got(entry, queue) }
+        guard readyCount > 0 else { return .empty }
+        if let failure = node.store.failure { throw ProtocolException(.internalError, failure.description) }
+        if reading.isUnderWay || isHeldBack {
+            queue.postpone(request, from: origin)
+        } else {
+            // Expired messages used up this slice: try again for the messages behind them.
+            node.submit(request, from: origin, in: queue.virtualHost)
+        }
+        return nil
+    }
+}

@@ -1,0 +1,58 @@
+internal import DequeModule
+
+/// The consumers of a classic queue that have credit, in round-robin order.
+struct ConsumerRotation {
+    private var consumers = Deque<Consumer>()
+    /// Cancelled consumers among them. Each leaves at its next turn, or earlier if there are many.
+    private var cancelledCount = 0
+
+    /// Number of consumers, cancelled ones included.
+    var count: Int { consumers.count }
+    @inline(__always)
+    var activeCount: Int { consumers.count - cancelledCount }
+
+    /// Adds a consumer at the end. Returns false if it is there already, or cancelled.
+    mutating func add(_ consumer: Consumer) -> Bool {
+        guard !consumer.isInRotation, !consumer.isCancelled else { return false }
+        consumer.isInRotation = true
+        consumers.append(consumer)
+        return true
+    }
+
+    /// The consumer whose turn it is. Consumers before it that cannot take a delivery leave, until `Queue.resume`.
+    @inline(__always)
+    mutating func next() -> Consumer? {
+        while let consumer = consumers.first {
+            if consumer.isCancelled {
+                cancelledCount -= 1
+            } else if !consumer.channel.canTakeDelivery {
+                consumer.isInRotation = false
+                consumer.channel.connection.noteStalled(consumer)
+            } else if !consumer.hasCredit {
+                consumer.isInRotation = false
+            } else {
+                return consumer
+            }
+            consumers.removeFirst()
+        }
+        return nil
+    }
+
+    /// Ends the first consumer's turn.
+    @inline(__always)
+    mutating func advance() { if consumers.count > 1 { consumers.append(consumers.removeFirst()) } }
+
+    /// A consumer has just been cancelled.
+    mutating func cancelled(_ consumer: Consumer) {
+        guard consumer.isInRotation else { return }
+        cancelledCount += 1
+        guard cancelledCount > 64, cancelledCount > consumers.count / 2 else { return }
+        consumers.removeAll { $0.isCancelled }
+        cancelledCount = 0
+    }
+
+    mutating func removeAll() {
+        for consumer in consumers { consumer.isInRotation = false }
+        self = ConsumerRotation()
+    }
+}
