@@ -26,7 +26,7 @@ final class Preparation {
     var isDone: Bool { open == 0 }
 
     /// Asks all queues at once. The transaction goes on when all have answered, or at once if there is none to ask.
-    init(_ settlements: [(delivery: UnackedDelivery, settlement: Settlement)], of end: TransactionEnd, in node: Node) {
+    init(_ settlements: ArraySlice<PendingSettlement>, of end: TransactionEnd, in node: Node) {
         self.end = end
         var places: [Holder: Int] = [:]
         var all: [(holder: Holder, sequences: [UInt64])] = []

@@ -35,8 +35,8 @@ struct MirrorContentsTests {
         client.tick()
         client.publish("m", to: "", key: "q", persistent: false, 1)
         client.tick()
-        let queue = try #require(node.virtualHosts["/"]?.queues["q"])
-        let record = try #require(queue.classic?.firstEntry).record
+        let queue = try #require(node.virtualHosts["/"]?.queues["q"]?.classic)
+        let record = try #require(queue.firstEntry).record
         let numbers: ClosedRange<UInt64> = 1...20_000
         func time(every step: UInt64) throws -> Duration {
             // The fastest of several runs: other load on the machine only adds time.

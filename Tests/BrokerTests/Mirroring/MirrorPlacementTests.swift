@@ -163,7 +163,7 @@ struct MirrorSynchronisationTests {
         let leader = try #require(try cluster.queue("m", on: 1).mirrorLeader)
         leader.beginSync()
         _ = node.tick(now: cluster.now)
-        #expect(leader.copying != nil)
+        #expect(leader.sync != nil)
         client.send(BasicNack(deliveryTag: 0, multiple: true, requeue: true), 1)
         client.send(QueuePurge(queue: "m"), 1)
         #expect(cluster.run { (try? cluster.inSync("m", on: 1)) == [2, 3] })
@@ -185,7 +185,7 @@ struct MirrorSynchronisationTests {
         // Slow reads keep the copy to the mirrors running while the client requeues.
         cluster.members[0].disk.delaysReads = true
         try cluster.mirror(automatic)
-        #expect(cluster.run { (try? cluster.queue("m", on: 1).mirrorLeader?.copying) != nil })
+        #expect(cluster.run { (try? cluster.queue("m", on: 1).mirrorLeader?.sync) != nil })
         client.send(BasicCancel(consumerTag: "c"), 1)
         client.send(BasicNack(deliveryTag: 10, multiple: true, requeue: true), 1)
         #expect(cluster.run { (try? cluster.inSync("m", on: 1)) == [2, 3] })

@@ -95,7 +95,7 @@ struct TwoPhaseTests {
         #expect(queue.answers.map { $0.split(separator: " ").dropFirst().joined(separator: " ") } == ["prepared 1"])
         try queue.restore()
         queue.send { $0.abort(PreparedName(incarnation: 1, number: 7)) }
-        #expect(queue.unackedCount + queue.storedReadyCount == 3)
+        #expect(queue.unackedCount + queue.readyCount == 3)
     }
 
     @Test("what is kept stays when its node goes, until that has committed")
@@ -112,6 +112,6 @@ struct TwoPhaseTests {
         for _ in 1...2 {
             queue.send { $0.transactions { $0.add(9, settling: PreparedName(incarnation: 1, number: 7), .ack) } }
         }
-        #expect(queue.unackedCount == 1 && queue.storedReadyCount == 0)
+        #expect(queue.unackedCount == 1 && queue.readyCount == 0)
     }
 }

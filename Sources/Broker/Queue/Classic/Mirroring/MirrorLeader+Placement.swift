@@ -57,6 +57,4 @@ extension MirrorLeader {
         return mirrors.member.heartbeats - since >= Limits.mirrorSilenceHeartbeats
     }
 
-    /// A mirror knows of a later leader: this node must not deliver any more.
-    func refused() { isRefused = true }
 }

@@ -18,6 +18,17 @@ enum MirrorWaiter {
 /// mirrors in sync have acknowledged its operation. If one of them goes down, all confirms wait until the metadata has
 /// removed it.
 final class MirrorLeader {
+    private enum Phase {
+        /// The epoch has just begun, with these messages. The mirrors in sync must first say which of them they lack: a
+        /// delivered message could not be sent to them any more.
+        case comparing(held: [ClosedRange<UInt64>])
+        case delivering
+        /// A new mirror is sent the messages from before it joined.
+        case synchronising(MirrorSync)
+        /// `isDone`: whether the waiting confirms and commits have succeeded.
+        case ended(isDone: Bool)
+    }
+
     private struct Waiting {
         let operation: UInt64
         let waiter: MirrorWaiter
@@ -29,6 +40,9 @@ final class MirrorLeader {
     unowned(unsafe) let node: Node
     unowned(unsafe) let mirrors: Mirrors
     let epoch: UInt64
+    private var phase = Phase.delivering
+    /// Whether a mirror knows of a later leader. This can happen in any phase.
+    private var isSuperseded = false
     /// By their nodes, ascending.
     private(set) var sessions: [MirrorSession] = []
     /// Mirrors that went down, until the metadata has removed them.
@@ -42,38 +56,85 @@ final class MirrorLeader {
     private var waiting = Deque<Waiting>()
     /// Transactions that are not durable here, and the first operation that may belong to each.
     private var open: [(end: TransactionEnd, operation: UInt64)] = []
-    /// Set when mirroring here has ended: whether waiting confirms and commits have succeeded.
-    private var outcome: Bool?
     private var released: UInt64 = 0
     /// Messages that have left the queue since operations were last sent.
     private var ended: [UInt64] = []
     private var delivered: UInt64 = 0
     var hasDelivered = false
     private var isNoted = false
-    /// The messages at the start of this epoch, until all mirrors that were in sync then are known to have them.
-    private var held: [ClosedRange<UInt64>]
 
     init(_ classic: ClassicQueue, _ mirroring: QueueMirroring, in mirrors: Mirrors) {
         self.classic = classic
         self.mirrors = mirrors
         node = mirrors.node
         epoch = mirroring.epoch
-        held = classic.heldRanges
+        let held = classic.heldRanges
+        if !held.isEmpty, !mirroring.inSync.isEmpty { phase = .comparing(held: held) }
         for home in mirroring.inSync { open(home.node, isCounted: true) }
-        isComparing = !held.isEmpty && !sessions.isEmpty
     }
 
     var queue: Queue { classic.queue }
     var mirroring: QueueMirroring? { queue.mirroring }
 
-    /// Whether the queue must not deliver. The mirrors must first say which messages they lack: a delivered one could
-    /// not be sent to them any more. Nor does the queue deliver while a new mirror is sent earlier messages, or once a
-    /// mirror knows of a later leader.
-    var isHoldingBack: Bool { isComparing || copying != nil || isRefused }
+    // MARK: Phases
 
-    private(set) var isComparing = false
-    var isRefused = false
-    var copying: MirrorSync?
+    /// Whether the queue must not deliver.
+    var isHoldingBack: Bool { if case .delivering = phase { isSuperseded } else { true } }
+    /// The synchronisation that is under way.
+    var sync: MirrorSync? { if case .synchronising(let sync) = phase { sync } else { nil } }
+    private var hasEnded: Bool { if case .ended = phase { true } else { false } }
+
+    /// A mirror has been compared, or is gone. Starts to deliver once the missing messages of all mirrors in sync are
+    /// about to be sent.
+    private func mirrorCompared() {
+        guard case .comparing = phase, !sessions.contains(where: { $0.isCounted && $0.phase != .streaming }) else {
+            return
+        }
+        phase = .delivering
+        classic.resumeDeliveries()
+    }
+
+    /// Starts to send a new mirror the earlier messages, one mirror at a time.
+    func beginSync() {
+        guard case .delivering = phase, queue.pendingGets == 0,
+            let session = sessions.first(where: {
+                $0.phase == .streaming && $0.hasAnswered && $0.isBehind && !$0.isCounted
+            })
+        else { return }
+        phase = .synchronising(MirrorSync(session, of: self, in: node))
+        continueSync()
+    }
+
+    /// Continues the synchronisation, and ends it once the mirror has everything.
+    func continueSync() {
+        guard sync?.proceed() == true, let session = sync?.session else { return }
+        session.predating = 0
+        mirrors.review()
+        endSync()
+    }
+
+    private func endSync() {
+        sync?.end()
+        phase = .delivering
+        classic.resumeDeliveries()
+    }
+
+    /// A mirror knows of a later leader: this node must not deliver any more.
+    func superseded() { isSuperseded = true }
+
+    /// Ends mirroring here. `isDone` if the queue has no mirrors any more or is deleted: the waiting confirms and
+    /// commits succeed. False if another node leads it now: they fail, because the new leader may not have their
+    /// messages.
+    func end(isDone: Bool) {
+        sync?.end()
+        phase = .ended(isDone: isDone)
+        open = []
+        for session in sessions { session.end(in: node) }
+        sessions = []
+        let waiting = waiting
+        self.waiting.removeAll()
+        for entry in waiting { happened(entry.waiter, isDone: isDone) }
+    }
 
     // MARK: Sessions
 
@@ -96,6 +157,7 @@ final class MirrorLeader {
         let begin: MirrorBegin
         if session.isCounted {
             session.phase = .comparing
+            let held = if case .comparing(let held) = phase { held } else { [ClosedRange<UInt64>]() }
             begin = MirrorBegin(operation: 0, deliveredUpTo: classic.deliveredUpTo, held: held)
         } else {
             session.phase = .streaming
@@ -117,7 +179,7 @@ final class MirrorLeader {
     private func close(_ session: MirrorSession) {
         session.end(in: node)
         sessions.removeAll { $0 === session }
-        if copying?.session === session { endSync() }
+        if sync?.session === session { endSync() }
     }
 
     /// The metadata has changed the queue's mirrors in the same epoch.
@@ -134,7 +196,7 @@ final class MirrorLeader {
         for home in mirroring.inSync { session(home.node)?.isCounted = true }
         openMissing()
         release()
-        goOnIfCompared()
+        mirrorCompared()
     }
 
     private func openMissing() {
@@ -157,23 +219,8 @@ final class MirrorLeader {
         close(session)
         failed.append(peer)
         if session.isCounted { missed.append(peer) }
-        goOnIfCompared()
+        mirrorCompared()
         mirrors.review()
-    }
-
-    /// Ends mirroring here. `isDone` if the queue has no mirrors any more or is deleted: the waiting confirms and
-    /// commits succeed. False if another node leads it now: they fail, because the new leader may not have their
-    /// messages.
-    func end(isDone: Bool) {
-        outcome = isDone
-        open = []
-        copying?.end()
-        copying = nil
-        for session in sessions { session.end(in: node) }
-        sessions = []
-        let waiting = waiting
-        self.waiting.removeAll()
-        for entry in waiting { happened(entry.waiter, isDone: isDone) }
     }
 
     // MARK: Operations
@@ -202,7 +249,7 @@ final class MirrorLeader {
     @inline(never)
     func ended(_ entry: QueueEntry) {
         ended.append(entry.sequence)
-        copying?.ended(entry.sequence)
+        sync?.ended(entry.sequence)
         for session in sessions where session.isBehind && entry.sequence <= session.predatesThrough {
             session.predating -= 1
             if !session.isBehind { mirrors.review() }
@@ -221,7 +268,7 @@ final class MirrorLeader {
 
     /// The dead letter of a message is safe: the mirrors can drop the message.
     func ended(_ sequence: UInt64) {
-        guard outcome == nil else { return }
+        guard !hasEnded else { return }
         ended.append(sequence)
         noteSending()
     }
@@ -231,7 +278,7 @@ final class MirrorLeader {
         guard !ranges.isEmpty else { return }
         flushEnded()
         lastOperation += 1
-        copying?.purged(ranges)
+        sync?.purged(ranges)
         for session in sessions {
             session.append(lastOperation, .endedRanges(ranges), byteCount: ranges.count * 25)
             guard session.isBehind else { continue }
@@ -272,7 +319,7 @@ final class MirrorLeader {
     ///
     /// - Returns: Whether this is the transaction's first change in the queue.
     func holdBack(for end: TransactionEnd) -> Bool {
-        guard outcome == nil, !open.contains(where: { $0.end === end }) else { return false }
+        guard !hasEnded, !open.contains(where: { $0.end === end }) else { return false }
         flushEnded()
         open.append((end, lastOperation + 1))
         return true
@@ -291,7 +338,7 @@ final class MirrorLeader {
     /// Sends the mirrors what they have room for.
     func send() {
         isNoted = false
-        if copying?.hasReturned == true { continueSync() }
+        if sync?.hasReturned == true { continueSync() }
         flushEnded()
         // The transactions are in the order of their operations.
         let limit = open.first?.operation ?? .max
@@ -349,7 +396,7 @@ final class MirrorLeader {
             noteSending()
             release()
             if isFirst || session.joinsAt != nil, mirroring?.isInSync(peer) == false { mirrors.review() }
-            if copying?.session === session { continueSync() }
+            if sync?.session === session { continueSync() }
             return
         }
         guard session.phase == .comparing, let missing = MirrorRanges.decode(payload) else { throw .malformed }
@@ -395,19 +442,7 @@ final class MirrorLeader {
         session.prepend(warm.map { (content: content(of: $0), byteCount: Int($0.bodyBytes)) }, as: 0)
         session.phase = .streaming
         noteSending()
-        goOnIfCompared()
-    }
-
-    /// Starts to deliver once the missing messages of all mirrors in sync are about to be sent.
-    private func goOnIfCompared() {
-        guard isComparing else { return }
-        let isOpen = sessions.contains { session in
-            session.isCounted && session.phase != .streaming
-        }
-        guard !isOpen else { return }
-        isComparing = false
-        held = []
-        classic.resumeDeliveries()
+        mirrorCompared()
     }
 
     // MARK: Waiting
@@ -422,7 +457,7 @@ final class MirrorLeader {
 
     /// Waits until the mirrors in sync have acknowledged all operations so far.
     func wait(_ waiter: MirrorWaiter) {
-        if let outcome { return happened(waiter, isDone: outcome) }
+        if case .ended(let isDone) = phase { return happened(waiter, isDone: isDone) }
         // A transaction's acknowledgements must reach the mirrors too.
         if case .commit = waiter { flushEnded() }
         waiting.append(Waiting(operation: lastOperation, waiter: waiter))

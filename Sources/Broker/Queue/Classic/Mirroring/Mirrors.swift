@@ -114,7 +114,7 @@ final class Mirrors {
             }
         case .mirrorRefused:
             guard let leader = node.queue(id: frame.group)?.mirrorLeader, header.epoch > leader.epoch else { return }
-            leader.refused()
+            leader.superseded()
         default:
             guard let leader = node.queue(id: frame.group)?.mirrorLeader, leader.epoch == header.epoch else { return }
             try leader.take(frame, header, from: peer)
