@@ -12,11 +12,11 @@ final class QuorumConsumer {
     let isAutomaticAck: Bool
     /// Stored, but without effect yet.
     let priority: Int32
-    /// A pseudo-consumer: it holds the deliveries of `basic.get` and is never in the round.
+    /// A pseudo-consumer: it holds the deliveries of `basic.get` and is never in the rotation.
     let isForGets: Bool
 
     @exclusivity(unchecked) var isCancelled = false
-    /// In the round of consumers that can take a delivery.
+    /// In the rotation of consumers that can take a delivery.
     @exclusivity(unchecked) var isInRotation = false
     /// The sequence of its next delivery.
     @exclusivity(unchecked) var nextSequence: UInt64 = 1

@@ -107,7 +107,7 @@ extension QuorumMachine {
         case .transactions: enqueueTransactions(command, bytes, of: origin, slot: slot, effects: &effects)
         case .nodeDown, .tick, .limit, .deadLettersTaken: break
         }
-        if !round.isEmpty || limits.limitsLength || hasExpiring { serve(effects: &effects) }
+        if !rotation.isEmpty || limits.limitsLength || hasExpiring { serve(effects: &effects) }
     }
 
     // MARK: Answers
@@ -159,7 +159,7 @@ extension QuorumMachine {
         slot: UInt32, effects: inout QuorumEffects
     ) {
         let bodyBytes = command.bodyBytes(bytes)
-        if limits.rejectsPublishes, round.count == cancelledInRound,
+        if limits.rejectsPublishes, rotation.count == cancelledInRotation,
             limits.isOver(count: readyCount + 1, bytes: readyBytes &+ Int(bodyBytes))
         {
             totals.refused &+= 1

@@ -6,7 +6,7 @@ extension QuorumMachine {
     /// length limit.
     @inline(__always)
     mutating func serve(effects: inout QuorumEffects) {
-        if readyCount > 0, !round.isEmpty { deliver(effects: &effects) }
+        if readyCount > 0, !rotation.isEmpty { deliver(effects: &effects) }
         if limits.limitsLength, !limits.rejectsPublishes {
             if hasExpiring { dropExpired() }
             dropOverLength()
@@ -15,9 +15,9 @@ extension QuorumMachine {
     }
 
     private mutating func deliver(effects: inout QuorumEffects) {
-        while readyCount > 0, let consumer = round.first {
+        while readyCount > 0, let consumer = rotation.first {
             guard !consumer.isCancelled, consumer.hasCredit else {
-                leaveRound(consumer)
+                leaveRotation(consumer)
                 continue
             }
             if hasExpiring { dropExpired() }
@@ -25,17 +25,17 @@ extension QuorumMachine {
             give(entry, to: consumer, effects: &effects)
             if consumer.isAutomaticAck { totals.deliveredNoAck &+= 1 } else { totals.delivered &+= 1 }
             if !consumer.hasCredit {
-                leaveRound(consumer)
-            } else if round.count > 1 {
-                round.append(round.removeFirst())
+                leaveRotation(consumer)
+            } else if rotation.count > 1 {
+                rotation.append(rotation.removeFirst())
             }
         }
     }
 
-    private mutating func leaveRound(_ consumer: QuorumConsumer) {
-        round.removeFirst()
+    private mutating func leaveRotation(_ consumer: QuorumConsumer) {
+        rotation.removeFirst()
         consumer.isInRotation = false
-        if consumer.isCancelled { cancelledInRound -= 1 }
+        if consumer.isCancelled { cancelledInRotation -= 1 }
     }
 
     @inline(__always)
@@ -110,7 +110,7 @@ extension QuorumMachine {
                 settle(entry, how, toEnd: toEnd)
             }
         }
-        enterRound(consumer)
+        enterRotation(consumer)
     }
 
     /// Settles a delivery that has been removed from its consumer or transaction.
@@ -151,14 +151,14 @@ extension QuorumMachine {
         consumerCount += 1
         if isExclusive { exclusiveCount += 1 }
         answer(number, of: origin, .attached, effects: &effects)
-        enterRound(consumer)
+        enterRotation(consumer)
     }
 
     @inline(__always)
-    mutating func enterRound(_ consumer: QuorumConsumer) {
+    mutating func enterRotation(_ consumer: QuorumConsumer) {
         guard !consumer.isInRotation, consumer.isListed, consumer.hasCredit else { return }
         consumer.isInRotation = true
-        round.append(consumer)
+        rotation.append(consumer)
     }
 
     /// A consumer takes no more deliveries.
@@ -168,11 +168,11 @@ extension QuorumMachine {
         consumerCount -= 1
         if consumer.isExclusive { exclusiveCount -= 1 }
         guard consumer.isInRotation else { return }
-        // The consumer leaves the round at its next turn, or together with the others when many are cancelled.
-        cancelledInRound += 1
-        if cancelledInRound > 64, cancelledInRound > round.count / 2 {
-            round.removeAll { $0.isCancelled }
-            cancelledInRound = 0
+        // The consumer leaves the rotation at its next turn, or together with the others when many are cancelled.
+        cancelledInRotation += 1
+        if cancelledInRotation > 64, cancelledInRotation > rotation.count / 2 {
+            rotation.removeAll { $0.isCancelled }
+            cancelledInRotation = 0
         }
     }
 

@@ -30,8 +30,8 @@ struct QuorumMachine: ~Copyable {
     /// Nodes that have sent commands, by ascending number.
     var origins: ContiguousArray<QuorumOrigin> = []
     /// Consumers with credit, in round-robin order, and how many of them have been cancelled since.
-    var round: Deque<QuorumConsumer> = []
-    var cancelledInRound = 0
+    var rotation: Deque<QuorumConsumer> = []
+    var cancelledInRotation = 0
     /// The log's time in milliseconds, which never goes back.
     var now: UInt64 = 0
 

@@ -77,7 +77,7 @@ extension QuorumMachine {
         }
         if prepared.held.count > 0 { origin.prepared.append(prepared) }
         answer(number, of: origin, .prepared, missing, effects: &effects)
-        if let consumer { enterRound(consumer) }
+        if let consumer { enterRotation(consumer) }
     }
 
     /// Settles the deliveries that were kept for a transaction. If the name is unknown, they have been settled before.

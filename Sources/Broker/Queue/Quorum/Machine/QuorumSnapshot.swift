@@ -11,7 +11,7 @@ internal import DequeModule
 /// - Consumers: their number 4. Of each: id 8, next sequence 8, prefetch 4, priority 4, flags 1, size of the tag 1,
 ///   tag, number of held deliveries 8, and of each its sequence 8 and the message.
 /// - Transactions: their number 4. Of each: incarnation 8, then the fields of a consumer.
-/// - The round: number of consumers 4. Of each: node 4, id 8.
+/// - The rotation: number of consumers 4. Of each: node 4, id 8.
 /// - The number of the last dead letter that has arrived 8. How many messages came back, how many others are ready, and
 ///   how many are dead letters, 8 each; then these messages.
 ///
@@ -58,8 +58,8 @@ extension QuorumMachine {
         for field in QuorumTotals.fields { bytes.appendNumber(totals[keyPath: field]) }
         bytes.appendNumber(UInt32(origins.count))
         for origin in origins { append(origin, to: &bytes, &holders) }
-        bytes.appendNumber(UInt32(round.count - cancelledInRound))
-        for consumer in round where !consumer.isCancelled {
+        bytes.appendNumber(UInt32(rotation.count - cancelledInRotation))
+        for consumer in rotation where !consumer.isCancelled {
             bytes.appendNumber(consumer.node)
             bytes.appendNumber(consumer.id)
         }

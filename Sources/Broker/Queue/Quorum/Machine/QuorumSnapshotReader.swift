@@ -17,7 +17,7 @@ extension QuorumMachine {
         let isFormer = format == QuorumSnapshot.formerFormat
         for _ in 0..<(try reader.number(UInt32.self)) { try readOrigin(&reader, isFormer: isFormer) }
         guard exclusiveCount == 0 || consumerCount == 1 else { throw reader.error("an exclusive consumer not alone") }
-        try readRound(&reader)
+        try readRotation(&reader)
         if !isFormer { deadLettersTaken = try reader.number() }
         guard deadLettersTaken < QuorumBatch.numberLimit else { throw reader.error("a dead letter's number") }
         let returnedCount: UInt64 = try reader.number()
@@ -105,22 +105,22 @@ extension QuorumMachine {
         return consumer
     }
 
-    private mutating func readRound(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) {
+    private mutating func readRotation(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) {
         for _ in 0..<(try reader.number(UInt32.self)) {
             let node: UInt32 = try reader.number()
             let id: UInt64 = try reader.number()
             guard let consumer = origin(node)?.consumer(id), consumer.isListed, consumer.hasCredit,
                 !consumer.isInRotation
             else {
-                throw reader.error("a round of others than its consumers")
+                throw reader.error("a rotation of others than its consumers")
             }
             consumer.isInRotation = true
-            round.append(consumer)
+            rotation.append(consumer)
         }
         for origin in origins {
             // order-free: an array
             for consumer in origin.consumers where consumer.isListed && consumer.hasCredit && !consumer.isInRotation {
-                throw reader.error("a consumer left out of the round")
+                throw reader.error("a consumer left out of the rotation")
             }
         }
     }
