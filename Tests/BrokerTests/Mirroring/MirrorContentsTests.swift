@@ -51,7 +51,7 @@ struct MirrorContentsTests {
                 let ranges = queue.returned.sequenceRuns
                 return ContinuousClock().measure { for range in ranges { queue.endCopies(in: range) } }
             }
-            #expect(queue.storedReadyCount == 1)
+            #expect(queue.readyCount == 1)
             return try #require(times.min())
         }
         let (whole, gaps) = (try time(every: 1), try time(every: 2))
