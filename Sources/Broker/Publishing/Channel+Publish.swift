@@ -74,7 +74,8 @@ extension Channel {
         assembly = PublishAssembly(route: route, key: Array(key), isMandatory: isMandatory)
         #if PLANTED_FAULTS
             if node.plantedFault == .confirmBeforeEnqueue, isConfirming {
-                connection.send(BasicAck(deliveryTag: confirms.lastPublished + 1), on: number)
+                _ = confirms.publish(waitingFor: 0)
+                noteConfirms()
             }
         #endif
         return frame.byteCount
@@ -106,8 +107,8 @@ extension Channel {
 
     /// Whether the client must wait, because too much is on its way to one of the queues.
     private func isBackedUp(_ route: Route) -> Bool {
-        if route.dependsOnHeaders { return connection.relays.values.contains { $0.mustWait() } }  // order-free
-        return route.queues.contains { $0.isBackedUp(for: connection) }
+        guard route.dependsOnHeaders else { return route.queues.contains { $0.isBackedUp(for: connection) } }
+        return connection.relays.values.contains { $0.mustWait() }  // order-free: whether there is any
     }
 
     private struct Content {
@@ -205,7 +206,12 @@ extension Channel {
             return fail(.noExchange(whole.route?.exchange.name ?? "", connection.virtualHost.name))
         }
         let queues = (whole.header ?? []).withUnsafeBytes { route.queues(for: $0) }
-        take(Publish(message: whole.message, route: route, queues: queues))
+        let publish = Publish(message: whole.message, route: route, queues: queues)
+        #if PLANTED_FAULTS
+            // The publish has been confirmed already.
+            if node.plantedFault == .confirmBeforeEnqueue, isConfirming { return _ = node.publish(publish, from: .control) }
+        #endif
+        take(publish)
     }
 
     /// The route as it is now: the topology may have changed while a body came. Nil if the exchange is gone.

@@ -65,7 +65,7 @@ final class RollForward {
     /// Removes the empty outbox of a deleted quorum queue.
     func remove(_ outbox: TransactionOutbox) {
         outboxes[outbox.participant] = nil
-        for queue in outbox.queues { _ = outbox.node.retire(queue) }
+        for queue in outbox.owners { _ = outbox.node.retire(queue) }
     }
 
     func inbox(of origin: UInt32, in node: Node) -> TransactionInbox {

@@ -243,6 +243,7 @@ final class TransactionEnd: CommitWaiter {
         var moved: [Publish] = []
         for var publish in publishes.prefix(last.publishes) {
             // The mirrors may lack the message. If one of them took over now, it would be lost.
+            // order-free: an array
             for case let leader? in publish.queues.map(\.mirrorLeader)
             where !changedBefore.contains(where: { $0 === leader }) { changedBefore.append(leader) }
             publish.queues.removeAll { $0.isLocal }

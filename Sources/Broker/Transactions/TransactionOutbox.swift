@@ -28,7 +28,7 @@ final class TransactionOutbox: CommitWaiter {
     let letters: ClassicQueue
     let slips: ClassicQueue
     /// Keeps the two queues alive: their contents do not.
-    let queues: [Queue]
+    let owners: [Queue]
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
     /// Whether this outbox is in the list of those with work.
@@ -64,7 +64,7 @@ final class TransactionOutbox: CommitWaiter {
         self.participant = participant
         self.letters = letters
         self.slips = slips
-        queues = [letters.queue, slips.queue]
+        owners = [letters.queue, slips.queue]
         self.node = node
     }
 
