@@ -199,6 +199,10 @@ extension Channel {
                 waiting = .request(.basicCancel(cancel), noWait: cancel.noWait)
                 return
             }
+            if consumer.isInRotation, consumer.queue.classic?.isScheduled == true {
+                // The channel may just have published a message for this consumer.
+                return ask(.cancel(queue: consumer.queue.name), for: .basicCancel(cancel), noWait: cancel.noWait)
+            }
             stop(consumer)
         }
         if !cancel.noWait { connection.send(BasicCancelOK(consumerTag: cancel.consumerTag), on: number) }

@@ -38,6 +38,8 @@ enum Limits {
     static let deadLetterPauseNanoseconds: UInt64 = 1_000_000
     /// How long the deletion of a queue waits for its last dead letters, milliseconds.
     static let deletionMilliseconds: UInt64 = 30_000
+    /// How long any other request waits until its queue has dropped expired and surplus messages.
+    static let catchUpMilliseconds: UInt64 = 1000
     /// A dead letter can be refused by its target queue, dead-lettered again, and so on: how deep that may nest in one
     /// call, and how many refused messages may wait for a later tick.
     static let deadLetterDepth = 8

@@ -7,6 +7,8 @@ struct PendingRequest {
     let request: Request
     let origin: Origin
     let virtualHost: VirtualHost
+    /// Set once it has had to wait in `ClassicQueue.catchUp`: for messages up to a sequence, until a deadline.
+    var wait: (sequence: UInt64, deadline: Instant)?
 }
 
 /// A topology change that waits to be applied.
@@ -35,8 +37,11 @@ extension Node {
         // Requests wait until the node's metadata has caught up with the cluster.
         guard isServing else { return }
         applyProposals()
+        var budget = Limits.sliceEntries
         for _ in 0..<Limits.requestsPerTick {
-            guard let pending = requests.popFirst() else { return }
+            guard budget > 0, let pending = requests.popFirst() else { return }
+            let classic = pending.request.queueName.flatMap { pending.virtualHost.queues[$0]?.classic }
+            if let classic, !classic.catchUp(before: pending, budget: &budget) { continue }
             do throws(ProtocolException) {
                 if let outcome = try carryOut(pending.request, from: pending.origin, in: pending.virtualHost) {
                     if pending.request.isAboutTopology {
@@ -140,6 +145,7 @@ extension Node {
             return try deleteQueue(request, name, ifUnused: ifUnused, ifEmpty: ifEmpty, from: origin, in: host)
         case .purgeQueue(let name), .consume(let name, _, _), .get(let name, _):
             return try usableQueue(name, by: origin, in: host).carryOut(request, from: origin)
+        case .cancel: return .done
         case .bind(let exchange, let binding):
             return try bind(exchange, binding, from: origin, in: host)
         case .unbind(let exchange, let binding):

@@ -37,6 +37,8 @@ enum Request {
     case unbind(exchange: String, Binding)
     case consume(queue: String, BasicConsume, prefetch: Int)
     case get(queue: String, noAck: Bool)
+    /// Lets a classic queue deliver what it has for its consumers, before one of them is cancelled.
+    case cancel(queue: String)
     /// Deletes a queue that has lost its owner's connection or its last consumer, or that has expired.
     case reap(queueID: UInt64)
 
@@ -44,7 +46,18 @@ enum Request {
     var isAboutTopology: Bool {
         switch self {
         case .declareExchange, .deleteExchange, .declareQueue, .deleteQueue, .bind, .unbind: true
-        case .purgeQueue, .consume, .get, .reap: false
+        case .purgeQueue, .consume, .get, .cancel, .reap: false
+        }
+    }
+
+    /// The queue on whose messages the answer depends.
+    var queueName: String? {
+        switch self {
+        case .declareQueue(let name, _, _), .deleteQueue(let name, _, _), .purgeQueue(let name),
+            .consume(let name, _, _),
+            .get(let name, _), .cancel(let name):
+            name
+        case .declareExchange, .deleteExchange, .bind, .unbind, .reap: nil
         }
     }
 }

@@ -144,8 +144,10 @@ final class Queue {
 
     /// Keeps a request until `retryPostponed`.
     func postpone(_ request: Request, from origin: Origin) {
-        postponed.append(PendingRequest(request: request, origin: origin, virtualHost: virtualHost))
+        postpone(PendingRequest(request: request, origin: origin, virtualHost: virtualHost))
     }
+
+    func postpone(_ pending: PendingRequest) { postponed.append(pending) }
 
     func retryPostponed() {
         let waiting = postponed

@@ -45,7 +45,8 @@ extension ClassicQueue {
         return isWhole(firstEntry ?? head)
     }
 
-    private func retryDeadLetteringLater() {
+    /// Sets a timer for dead-lettering, and for the requests that wait for it.
+    func retryDeadLetteringLater() {
         guard deadLettering.retry == nil else { return }
         // Retry in the next tick if this one has no budget left, or else after a pause.
         let pause = node.deadLetters.isTickFull ? 1 : Limits.deadLetterPauseNanoseconds

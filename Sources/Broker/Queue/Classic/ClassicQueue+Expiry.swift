@@ -7,9 +7,10 @@ extension ClassicQueue {
         guard queue.isLocal else { return true }
         var budget = Limits.sliceEntries
         while let expiry = firstExpiry, expiry < node.now.nanoseconds {
-            guard budget > 0 else {
+            let isForConsumer = arrivalForConsumer.map { $0.nanoseconds <= expiry } ?? false
+            guard budget > 0, !isForConsumer else {
                 watch(until: Instant(nanoseconds: node.now.nanoseconds + 1))
-                return false
+                return isForConsumer
             }
             budget -= 1
             guard canDropHead() else { return false }
@@ -32,7 +33,7 @@ extension ClassicQueue {
     /// Notes when the head expires.
     func watchHead() {
         guard let expiry = firstExpiry, expiry != QueueEntry.never else { return }
-        // The head expires one nanosecond later, so that a message with a TTL of 0 still reaches a waiting consumer.
+        // A message has expired only after its time.
         watch(until: Instant(nanoseconds: expiry &+ 1))
     }
 

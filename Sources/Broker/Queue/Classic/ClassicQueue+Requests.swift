@@ -3,6 +3,31 @@ internal import Journal
 
 /// Requests about a classic queue on this node.
 extension ClassicQueue {
+    /// Does before a request what the tick would do after it: delivers to waiting consumers, and drops expired and surplus
+    /// messages. So a channel's next command sees what the channel has published, as in RabbitMQ.
+    ///
+    /// Returns false if the request has been postponed, because dropping takes longer. It does not wait for messages that
+    /// come later, nor for ever: the target of dead letters may be stuck.
+    func catchUp(before pending: PendingRequest, budget: inout Int) -> Bool {
+        if isScheduled {
+            let share = min(budget, Limits.deliveriesPerTurn)
+            budget -= share - deliver(budget: share)
+        }
+        if hasExpiring { _ = dropExpired() }
+        if isNotedOverLength { _ = dropHead(budget: &budget) }
+        // A deletion waits for dead letters by its own rule; see `mustWait`.
+        if case .deleteQueue = pending.request { return true }
+        let wait = pending.wait ?? (lastSequence, node.now.advanced(milliseconds: Limits.catchUpMilliseconds))
+        guard mustDropHead(through: wait.sequence), node.now < wait.deadline, node.store.failure == nil else {
+            return true
+        }
+        var postponed = pending
+        postponed.wait = wait
+        queue.postpone(postponed)
+        retryDeadLetteringLater()
+        return false
+    }
+
     /// See `Queue.carryOut`.
     func carryOut(_ request: Request, from origin: Origin) throws(ProtocolException) -> Answer? {
         switch request {
@@ -23,7 +48,7 @@ extension ClassicQueue {
             return .removed(messages: count)
         case .consume(_, let consume, let prefetch): return try subscribe(consume, prefetch: prefetch, from: origin)
         case .get: return try get(request, from: origin)
-        case .declareExchange, .deleteExchange, .bind, .unbind, .reap: return .done
+        case .declareExchange, .deleteExchange, .bind, .unbind, .cancel, .reap: return .done
         }
     }
 

@@ -31,7 +31,7 @@ final class ClassicQueue {
     /// In the node's list of queues that have something to deliver.
     @exclusivity(unchecked) var isScheduled = false
     /// In the node's list of queues that are over their length.
-    private var isNotedOverLength = false
+    private(set) var isNotedOverLength = false
 
     /// Set if this node leads a mirrored queue.
     @exclusivity(unchecked) var mirrorLeader: MirrorLeader?
@@ -46,6 +46,9 @@ final class ClassicQueue {
     @exclusivity(unchecked) var hasExpiring = false
     /// When the first message expires; nil if no timer is set for that.
     var watchedExpiry: Instant?
+    /// When a message came into the empty queue while a consumer waited. Until the consumer has had its turn, messages
+    /// expire as of that moment: otherwise one with a TTL of 0 would never be delivered.
+    @exclusivity(unchecked) var arrivalForConsumer: Instant?
     /// When the `expires` countdown began.
     var lastUsed: Instant
     /// When the `expires` limit is checked next. An earlier timer belongs to an old limit and is ignored.
@@ -74,7 +77,9 @@ final class ClassicQueue {
         readyBytes &+= Int(bodyBytes)
         if let mirrorLeader { mirrorLeader.enqueued(entry) }
         if expiry != QueueEntry.never { noteExpiring() }
-        if !isScheduled { schedule() }
+        guard !isScheduled else { return }
+        schedule()
+        if isScheduled, readyCount == 1 { arrivalForConsumer = node.now }
     }
 
     /// Puts a message back at its position.
@@ -108,6 +113,11 @@ final class ClassicQueue {
     func isDeadLettering(through last: UInt64) -> Bool {
         guard queue.deadLetters != nil else { return false }
         guard rejected.isEmpty else { return true }
+        return mustDropHead(through: last)
+    }
+
+    /// Whether the first message is expired or surplus, and has at most this sequence.
+    func mustDropHead(through last: UInt64) -> Bool {
         guard let head = firstEntry, head.sequence <= last else { return false }
         return isOverLength || head.expiry < node.now.nanoseconds
     }
@@ -223,6 +233,7 @@ final class ClassicQueue {
     /// Delivers up to `budget` messages, consumers in turn, until messages, credit or room end.
     /// Returns what is left of the budget; 0 means that there may be more to do.
     func deliver(budget: Int) -> Int {
+        defer { arrivalForConsumer = nil }
         if isHeldBack { return budget }
         var budget = budget
         if hasExpiring, !dropExpired() { return budget }

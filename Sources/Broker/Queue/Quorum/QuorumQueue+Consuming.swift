@@ -20,7 +20,7 @@ extension QuorumQueue {
                         + "with if-\(flag) flag set are not supported by quorum queues")
             }
             return node.proposeDeletion(of: queue, from: origin)
-        case .declareExchange, .deleteExchange, .bind, .unbind, .reap: return .done
+        case .declareExchange, .deleteExchange, .bind, .unbind, .cancel, .reap: return .done
         }
         return nil
     }

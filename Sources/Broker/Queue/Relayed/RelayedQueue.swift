@@ -199,7 +199,7 @@ final class RelayedQueue {
             consume.noWait = false
             consume.queue = queue.name
             relay.send(consume, on: inner)
-        case .declareExchange, .deleteExchange, .bind, .unbind, .reap:
+        case .declareExchange, .deleteExchange, .bind, .unbind, .cancel, .reap:
             inner.question = nil
             return .done
         }
