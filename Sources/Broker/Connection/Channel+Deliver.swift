@@ -16,7 +16,7 @@ struct BodyCursor {
 extension Channel {
     /// Delivers a message that was just taken from the consumer's queue.
     @inline(__always)
-    func deliver(_ entry: QueueEntry, to consumer: Consumer) {
+    func deliver(_ entry: QueueEntry, from queue: Queue, to consumer: Consumer) {
         lastDeliveryTag &+= 1
         let isRedelivered = entry.isRedelivered
         let bytes = UnsafeRawPointer(node.store.memory.bytes(of: entry.record))
@@ -52,16 +52,16 @@ extension Channel {
         } else if shape.bodyBytes > 0 {
             sendBody(entry.record, shape)
         }
-        guard phase == .open else { return consumer.queue.requeue(entry) }
+        guard phase == .open else { return queue.requeue(entry) }
         node.noteDirty(connection)
-        delivered(entry, from: consumer.queue, to: consumer, isAutomaticAck: consumer.isAutomaticAck)
+        delivered(entry, from: queue, to: consumer, isAutomaticAck: consumer.isAutomaticAck)
     }
 
     /// Delivers a message of a node that is gone, even without room: no node would deliver it later. Only a long body that
     /// is going out comes first (AMQP 0-9-1 §4.2.6).
     func deliverLast(_ entry: QueueEntry, to consumer: Consumer) {
         guard sending == nil else { return lastDeliveries.append((entry, consumer, consumer.queue)) }
-        deliver(entry, to: consumer)
+        deliver(entry, from: consumer.queue, to: consumer)
     }
 
     @inline(__always)

@@ -75,7 +75,7 @@ extension Channel {
     func conclude(_ settlement: Settlement, of delivery: UnackedDelivery) {
         let queue = delivery.queue.takeUnretainedValue()
         if let consumer = delivery.consumer?.takeUnretainedValue() {
-            let hadCredit = consumer.hasCredit
+            let hadCredit = consumer.hasCredit(on: self)
             consumer.unacked -= 1
             if delivery.entry.relay == nil {
                 channelUnacked -= 1

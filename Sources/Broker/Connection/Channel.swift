@@ -10,14 +10,16 @@ final class Channel {
     let number: UInt16
     /// Distinguishes the channel from earlier ones with the same number.
     let opening: UInt64
-    unowned let connection: Connection
+    /// Strong, because an unowned reference costs two atomic operations with each use. The connection lets go of its
+    /// channels when it closes, or when the node ends.
+    let connection: Connection
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
 
     @exclusivity(unchecked) private(set) var phase = Phase.open
     @exclusivity(unchecked) var waiting: Waiting?
     /// Bind methods that are carried out and whose answers wait for the disk. The client may send more of them.
-    private var unanswered = Deque<Method>()
+    @exclusivity(unchecked) private var unanswered = Deque<Method>()
     /// Answers that came while a long body was going out.
     private var heldAnswers = Deque<Answer>()
     @exclusivity(unchecked) private var held = WireWriter(capacity: 64)

@@ -28,7 +28,7 @@ public final class Connection {
     var mechanism = ""
     /// The error for a refused login, and when to send it.
     var refusal: (exception: ProtocolException, time: Instant)?
-    var virtualHost: VirtualHost
+    @exclusivity(unchecked) var virtualHost: VirtualHost
     var clientProperties = FieldTable()
 
     var octets = OctetCounters()
@@ -306,13 +306,18 @@ public final class Connection {
 
     func closeChannels() {
         for channel in channels.values.sorted(by: { $0.number < $1.number }) { channel.end() }
+        dissolve()
+        node.connectionEnded(self)
+    }
+
+    /// Breaks the references between the connection and its channels.
+    func dissolve() {
         channels.removeAll()
         latest = nil
         stalled.removeAll()
         stalledRelays.removeAll()
         sendingBodies.removeAll()
         confirming.removeAll()
-        node.connectionEnded(self)
     }
 
     func forget(_ channel: Channel) {

@@ -47,5 +47,7 @@ final class Consumer {
     /// Whether the prefetch limits of the consumer and its channel allow another delivery. Automatic acks settle at
     /// once and need no credit.
     @inline(__always)
-    var hasCredit: Bool { isAutomaticAck || ((prefetch == 0 || unacked < prefetch) && channel.hasChannelCredit) }
+    func hasCredit(on channel: Channel) -> Bool {
+        isAutomaticAck || ((prefetch == 0 || unacked < prefetch) && channel.hasChannelCredit)
+    }
 }

@@ -127,6 +127,7 @@ public final class Node {
     }
 
     deinit {
+        for connection in connections.values { connection.dissolve() }  // order-free: each by itself
         for host in virtualHosts.values { host.dissolve() }  // order-free: each by itself
     }
 

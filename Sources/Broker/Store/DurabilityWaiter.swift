@@ -5,7 +5,7 @@ internal import Journal
 struct DurabilityWaiter {
     enum Event {
         /// Publishes of a channel are confirmed.
-        case confirms(Channel, first: UInt64, last: UInt64)
+        case confirms(ConfirmRun)
         /// A change of the topology is answered.
         case answer(Origin, Answer)
         /// A transaction is committed.
@@ -28,7 +28,7 @@ extension DurabilityWaiter.Event {
     /// The disk has everything that the event waited for.
     func happen(in node: Node) {
         switch self {
-        case .confirms(let channel, let first, let last): channel.settleConfirms(first, through: last)
+        case .confirms(let run): run.channel.settleConfirms(run.first, through: run.last)
         case .answer(let origin, let answer): node.answer(origin, answer)
         case .commit(let end): end.durable(in: node)
         case .posted(let outbox, let number): outbox.isDurable(upTo: number)
@@ -42,12 +42,24 @@ extension DurabilityWaiter.Event {
     /// from their closed connections.
     func fail(_ error: StorageError, in node: Node) {
         switch self {
-        case .confirms(let channel, let first, let last):
-            channel.settleConfirms(first, through: last, isRefused: true)
-            channel.sayConfirms()
+        case .confirms(let run):
+            run.channel.settleConfirms(run.first, through: run.last, isRefused: true)
+            run.channel.sayConfirms()
         case .answer(.control(let number), _):
             node.answerControl(number, .failed(ProtocolException(.internalError, error.description)))
         case .answer, .commit, .posted, .raft, .mirrored, .deadLetter: break
         }
+    }
+}
+
+/// Publishes of one channel that follow each other, and wait for the same write.
+final class ConfirmRun {
+    let channel: Channel
+    let first: UInt64
+    @exclusivity(unchecked) var last: UInt64
+
+    init(_ number: UInt64, of channel: Channel) {
+        self.channel = channel
+        (first, last) = (number, number)
     }
 }

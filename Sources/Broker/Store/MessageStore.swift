@@ -55,6 +55,9 @@ final class MessageStore {
     // What waits for the disk.
     /// In the order of their positions.
     @exclusivity(unchecked) private var waiters = Deque<DurabilityWaiter>()
+    /// The last waiter, if more publishes may join it. Those that are on their way to the disk must not wait for later
+    /// ones.
+    @exclusivity(unchecked) private var openRun: ConfirmRun?
     private var afterNextWrite: [(Node) -> Void] = []
     private var onAllWritten: (() -> Void)?
     /// Records that nothing waits for are written after a moment, so that more of them share one write.
@@ -239,20 +242,19 @@ final class MessageStore {
     /// Lets an event happen once everything journaled so far is durable.
     func whenDurable(_ event: DurabilityWaiter.Event) {
         guard journal.appended > journal.durable else { return event.happen(in: node) }
+        openRun = nil
         waiters.append(DurabilityWaiter(position: journal.appended, event: event))
     }
 
     /// The same for the confirm of a publish. Publishes of a channel that follow each other share one waiter.
     func confirmWhenDurable(_ channel: Channel, publish number: UInt64) {
-        if let last = waiters.last, case .confirms(let other, let first, let end) = last.event,
-            other === channel, end + 1 == number,
-            // Publishes that are on their way to the disk must not wait for this one too.
-            last.position > journal.written
-        {
-            waiters[waiters.count - 1] = DurabilityWaiter(
-                position: journal.appended, event: .confirms(channel, first: first, last: number))
+        if let run = openRun, run.channel === channel, run.last + 1 == number {
+            run.last = number
+            waiters[waiters.count - 1].position = journal.appended
         } else {
-            whenDurable(.confirms(channel, first: number, last: number))
+            let run = ConfirmRun(number, of: channel)
+            whenDurable(.confirms(run))
+            if journal.appended > journal.written { openRun = run }
         }
     }
 
@@ -298,6 +300,7 @@ final class MessageStore {
         isFlushDue = false
         if journal.keepsBytes { journalDeliveries() }
         guard let (storage, batch) = journal.beginFlush() else { return }
+        if let last = waiters.last, last.position <= journal.written { openRun = nil }
         // Keeps the node alive. Not weak: weak references to the node would slow down all its reference counting.
         let node: Node = node
         storage.write(batch) { node.store.written(batch, $0) }
@@ -338,7 +341,7 @@ final class MessageStore {
     /// The disk has failed. Nothing is stored any more, and the node closes all connections (fail-stop).
     func fail(_ error: StorageError) {
         guard failure == nil else { return }
-        failure = error
+        (failure, openRun) = (error, nil)
         while let waiter = waiters.popFirst() { waiter.event.fail(error, in: node) }
         node.storageFailed(error)
     }

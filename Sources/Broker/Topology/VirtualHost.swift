@@ -99,11 +99,25 @@ final class VirtualHost {
     ) -> (queues: [Queue], usedHeaders: Bool) {
         var found: [Queue] = []
         var seenQueues: Set<UInt64> = []
-        var seenExchanges: Set<ObjectIdentifier> = [ObjectIdentifier(exchange)]
-        var waiting = [exchange]
+        var seenExchanges: Set<ObjectIdentifier> = []
+        var waiting: [Exchange] = []
         var known: FieldTable?
         var usedHeaders = false
-        while let next = waiting.popLast() {
+        // Most messages pass one exchange and reach one queue. For those the sets stay empty, and cost nothing.
+        func reach(_ further: Exchange?) {
+            guard let further, further !== exchange, seenExchanges.insert(ObjectIdentifier(further)).inserted else {
+                return
+            }
+            waiting.append(further)
+        }
+        func reach(_ queue: Queue?) {
+            guard let queue, queue !== found.first, found.isEmpty || seenQueues.insert(queue.id).inserted else {
+                return
+            }
+            found.append(queue)
+        }
+        var first: Exchange? = exchange
+        while let next = first.take() ?? waiting.popLast() {
             if next.settings.kind == .headers, !usedHeaders {
                 usedHeaders = true
                 known = headers()
@@ -113,19 +127,11 @@ final class VirtualHost {
                 ? defaultDestination(routingKey) : next.destinations(routingKey, headers: known)
             for destination in destinations {
                 switch destination {
-                case .queue(let name):
-                    if let queue = queues[name], seenQueues.insert(queue.id).inserted { found.append(queue) }
-                case .exchange(let name):
-                    if let further = exchanges[name], seenExchanges.insert(ObjectIdentifier(further)).inserted {
-                        waiting.append(further)
-                    }
+                case .queue(let name): reach(queues[name])
+                case .exchange(let name): reach(exchanges[name])
                 }
             }
-            if destinations.isEmpty, let name = next.alternate, let further = exchanges[name],
-                seenExchanges.insert(ObjectIdentifier(further)).inserted
-            {
-                waiting.append(further)
-            }
+            if destinations.isEmpty, let name = next.alternate { reach(exchanges[name]) }
         }
         return (found, usedHeaders)
     }

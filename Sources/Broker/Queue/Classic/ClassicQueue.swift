@@ -248,10 +248,11 @@ final class ClassicQueue {
     }
 
     private func deliverRun(to consumer: Consumer, limit: Int) -> Int {
-        let channel = consumer.channel
+        // Each use of an unowned reference costs two atomic operations: read them once.
+        let (channel, queue): (Channel, Queue) = (consumer.channel, queue)
         var delivered = 0
-        while delivered < limit, consumer.hasCredit, channel.canTakeDelivery, let entry = takeFirst() {
-            channel.deliver(entry, to: consumer)
+        while delivered < limit, consumer.hasCredit(on: channel), channel.canTakeDelivery, let entry = takeFirst() {
+            channel.deliver(entry, from: queue, to: consumer)
             delivered += 1
         }
         if delivered > 0 { consumer.wasServed = true }

@@ -25,13 +25,11 @@ struct ConsumerRotation {
         while let consumer = consumers.first {
             if consumer.isCancelled {
                 cancelledCount -= 1
-            } else if !consumer.channel.canTakeDelivery {
-                consumer.isInRotation = false
-                consumer.channel.connection.noteStalled(consumer)
-            } else if !consumer.hasCredit {
-                consumer.isInRotation = false
             } else {
-                return consumer
+                let channel: Channel = consumer.channel
+                if channel.canTakeDelivery, consumer.hasCredit(on: channel) { return consumer }
+                consumer.isInRotation = false
+                if !channel.canTakeDelivery { channel.connection.noteStalled(consumer) }
             }
             consumers.removeFirst()
         }

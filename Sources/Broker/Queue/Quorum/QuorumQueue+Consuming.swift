@@ -277,7 +277,7 @@ extension QuorumQueue {
     ) {
         // A malformed message stays unacknowledged in the queue.
         guard let entry = entry(sequence, count, message, id) else { return }
-        consumer.channel.deliver(entry, to: consumer)
+        consumer.channel.deliver(entry, from: consumer.queue, to: consumer)
         consumer.wasServed = true
         if consumer.isAutomaticAck { settle(id, sequence, .ack) }
     }

@@ -355,7 +355,7 @@ final class Relay {
                 return true
             }
             deliveries.removeFirst()
-            client.deliver(next.entry, to: next.consumer)
+            client.deliver(next.entry, from: next.consumer.queue, to: next.consumer)
         }
         return false
     }

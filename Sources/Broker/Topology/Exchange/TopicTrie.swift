@@ -8,16 +8,32 @@ final class TopicTrie {
         let id: Int
         /// Whether the branch stands for `#`, which matches any number of words.
         let takesAll: Bool
-        var children: [ArraySlice<UInt8>: Branch] = [:]
+        /// The branches for `*` and for `#`, and those for other words by their numbers.
+        @exclusivity(unchecked) var anyWord: Branch?
+        @exclusivity(unchecked) var anyWords: Branch?
+        @exclusivity(unchecked) var children: [Int: Branch] = [:]
         /// Bindings whose pattern ends here, ascending.
-        var numbers: [UInt64] = []
+        @exclusivity(unchecked) var numbers: [UInt64] = []
+        /// The last search for a state that has reached it, so that each search takes it once.
+        @exclusivity(unchecked) var lastSearch = 0
 
         init(id: Int, takesAll: Bool = false) {
             self.id = id
             self.takesAll = takesAll
         }
 
-        var isBare: Bool { children.isEmpty && numbers.isEmpty }
+        var isBare: Bool { children.isEmpty && anyWord == nil && anyWords == nil && numbers.isEmpty }
+
+        subscript(word: Int) -> Branch? {
+            get { word == TopicTrie.star ? anyWord : word == TopicTrie.hash ? anyWords : children[word] }
+            set {
+                switch word {
+                case TopicTrie.star: anyWord = newValue
+                case TopicTrie.hash: anyWords = newValue
+                default: children[word] = newValue
+                }
+            }
+        }
     }
 
     /// All branches reached after some words.
@@ -26,7 +42,7 @@ final class TopicTrie {
         /// The bindings that match a key which ends here, ascending.
         let numbers: [UInt64]
         /// By the word's number; 0 stands for every word that no pattern has.
-        var next: [Int: State] = [:]
+        @exclusivity(unchecked) var next: [Int: State] = [:]
 
         init(_ branches: [Branch]) {
             self.branches = branches
@@ -35,37 +51,36 @@ final class TopicTrie {
     }
 
     private static let dot = UInt8(ascii: ".")
-    private static let star: ArraySlice<UInt8> = [UInt8(ascii: "*")]
-    private static let hash: ArraySlice<UInt8> = [UInt8(ascii: "#")]
+    /// The numbers of the two wildcards.
+    private static var star: Int { -1 }
+    private static var hash: Int { -2 }
     /// Most branches in all cached states. Beyond this the cache is emptied, because the number of states has no limit.
     static let rememberedMax = 65_536
 
     private let root = Branch(id: 0)
     private var lastID = 0
-    /// The words of all patterns, numbered from 1, and in how many places each is.
+    /// The other words of all patterns, numbered from 1, and in how many places each is.
     private var words: [ArraySlice<UInt8>: (number: Int, count: Int)] = [:]
     private var lastWord = 0
     /// By the ids of their branches, ascending.
     private var states: [[Int]: State] = [:]
     private var start: State?
     private var remembered = 0
+    private var searches = 0
 
     func insert(_ number: UInt64, pattern: [UInt8]) {
         forgetStates()
         var branch = root
         for word in Self.words(pattern) {
-            if let known = words[word] {
-                words[word] = (known.number, known.count + 1)
-            } else {
-                lastWord += 1
-                words[word] = (lastWord, 1)
-            }
-            if let next = branch.children[word] {
+            let known = self.number(of: word) ?? lastWord + 1
+            if known > 0 { words[word, default: (known, 0)].count += 1 }
+            lastWord = max(lastWord, known)
+            if let next = branch[known] {
                 branch = next
             } else {
                 lastID += 1
-                let next = Branch(id: lastID, takesAll: word == Self.hash)
-                branch.children[word] = next
+                let next = Branch(id: lastID, takesAll: known == Self.hash)
+                branch[known] = next
                 branch = next
             }
         }
@@ -74,20 +89,20 @@ final class TopicTrie {
 
     func remove(_ number: UInt64, pattern: [UInt8]) {
         forgetStates()
-        var path: [(parent: Branch, word: ArraySlice<UInt8>)] = []
+        var path: [(parent: Branch, word: Int)] = []
         var branch = root
         for word in Self.words(pattern) {
-            guard let next = branch.children[word] else { return }
-            path.append((branch, word))
+            guard let known = self.number(of: word), let next = branch[known] else { return }
+            path.append((branch, known))
             branch = next
         }
-        for (_, word) in path {
+        for word in Self.words(pattern) {
             guard let known = words[word] else { continue }
             words[word] = known.count > 1 ? (known.number, known.count - 1) : nil
         }
         branch.numbers.remove(ascending: number)
         while branch.isBare, let (parent, word) = path.popLast() {
-            parent.children[word] = nil
+            parent[word] = nil
             branch = parent
         }
     }
@@ -101,12 +116,18 @@ final class TopicTrie {
             if let next = state.next[number] {
                 state = next
             } else {
-                let next = self.state(of: Self.branches(after: word, from: state.branches))
+                let next = self.state(of: Self.branches(after: number, from: state.branches))
                 state.next[number] = next
                 state = next
             }
         }
         return state.numbers
+    }
+
+    /// The number of a pattern's word; nil if no pattern has it yet.
+    private func number(of word: ArraySlice<UInt8>) -> Int? {
+        if word == [UInt8(ascii: "*")] { return Self.star }
+        return word == [UInt8(ascii: "#")] ? Self.hash : words[word]?.number
     }
 
     private func forgetStates() {
@@ -119,14 +140,19 @@ final class TopicTrie {
 
     /// The state for these branches and for those reached because a `#` matches no word.
     private func state(of branches: [Branch]) -> State {
-        var reached = branches
-        var seen = Set(branches.map(\.id))
-        var place = 0
-        while place < reached.count {
-            if let any = reached[place].children[Self.hash], seen.insert(any.id).inserted { reached.append(any) }
-            place += 1
+        var reached: [Branch] = []
+        reached.reserveCapacity(2 * branches.count)
+        searches += 1
+        for branch in branches {
+            var next: Branch? = branch
+            while let branch = next, branch.lastSearch != searches {
+                branch.lastSearch = searches
+                reached.append(branch)
+                next = branch.anyWords
+            }
         }
-        let ids = seen.sorted()
+        var ids = reached.map(\.id)
+        ids.sort()
         if let known = states[ids] { return known }
         remembered += ids.count + 1
         if remembered > Self.rememberedMax {
@@ -138,17 +164,14 @@ final class TopicTrie {
         return state
     }
 
-    /// The branches that one more word leads to, each once. A `#` matches the word and stays reached.
-    private static func branches(after word: ArraySlice<UInt8>, from branches: [Branch]) -> [Branch] {
+    /// The branches that one more word leads to. A `#` matches the word and stays reached.
+    private static func branches(after word: Int, from branches: [Branch]) -> [Branch] {
         var reached: [Branch] = []
-        var seen: Set<Int> = []
-        func reach(_ branch: Branch?) {
-            if let branch, seen.insert(branch.id).inserted { reached.append(branch) }
-        }
+        reached.reserveCapacity(2 * branches.count)
         for branch in branches {
-            if branch.takesAll { reach(branch) }
-            reach(branch.children[word])
-            reach(branch.children[star])
+            if branch.takesAll { reached.append(branch) }
+            if let next = branch.children[word] { reached.append(next) }
+            if let next = branch.anyWord { reached.append(next) }
         }
         return reached
     }
