@@ -17,6 +17,7 @@ extension Channel {
     /// Delivers a message that was just taken from the consumer's queue.
     @inline(__always)
     func deliver(_ entry: QueueEntry, from queue: Queue, to consumer: Consumer) {
+        let node: Node = node
         lastDeliveryTag &+= 1
         let isRedelivered = entry.isRedelivered
         let bytes = UnsafeRawPointer(node.store.memory.bytes(of: entry.record))
@@ -54,7 +55,7 @@ extension Channel {
         }
         guard phase == .open else { return queue.requeue(entry) }
         node.noteDirty(connection)
-        delivered(entry, from: queue, to: consumer, isAutomaticAck: consumer.isAutomaticAck)
+        delivered(entry, from: queue, to: consumer, isAutomaticAck: consumer.isAutomaticAck, in: node)
     }
 
     /// Delivers a message of a node that is gone, even without room: no node would deliver it later. Only a long body that
@@ -81,7 +82,7 @@ extension Channel {
     /// Books a delivery: settled at once with automatic acks, else held until the client settles it.
     @inline(__always)
     private func delivered(
-        _ entry: QueueEntry, from queue: Queue, to consumer: Consumer?, isAutomaticAck: Bool
+        _ entry: QueueEntry, from queue: Queue, to consumer: Consumer?, isAutomaticAck: Bool, in node: Node
     ) {
         if entry.isRedelivered {
             queue.counters.redeliver &+= 1
@@ -144,7 +145,7 @@ extension Channel {
         }
         // The queue may have been deleted while a long body delayed the answer.
         if queue.isDeleted, !noAck { node.keepUntilSettled(queue) }
-        delivered(entry, from: queue, to: nil, isAutomaticAck: noAck)
+        delivered(entry, from: queue, to: nil, isAutomaticAck: noAck, in: node)
     }
 
     /// Gives an unroutable mandatory message back (AMQP 0-9-1 §1.8.3.8; 312 NO_ROUTE).

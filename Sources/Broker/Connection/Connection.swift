@@ -374,7 +374,7 @@ extension Transport {
 extension Connection {
     /// Whether the client has published all that it may until the node's next memory check.
     @inline(__always)
-    var hasPublishedItsShare: Bool {
+    func hasPublishedItsShare(in node: Node) -> Bool {
         if memoryWindow != node.memoryWindow {
             memoryWindow = node.memoryWindow
             publishedBytes = 0

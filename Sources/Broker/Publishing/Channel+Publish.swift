@@ -8,22 +8,24 @@ extension Channel {
     func receivePublish(
         _ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer
     ) throws(ProtocolException) -> Int? {
+        // Each read of the unowned reference costs two atomic operations: read it once.
+        let node: Node = node
         if node.isShort {
             connection.block()
             return nil
         }
-        if connection.hasPublishedItsShare || node.isDiskBehind {
+        if connection.hasPublishedItsShare(in: node) || node.isDiskBehind {
             connection.pauseReading()
             return nil
         }
         let publish = try PublishMethod(frame.payload)
-        let route = try route(publish)
+        let route = try route(publish, in: node)
         if publish.isImmediate { throw .notImplemented("immediate=true") }
         if route.mayLeaveNode, isBackedUp(route) {
             connection.pauseReading()
             return nil
         }
-        return try receiveContent(publish.key, on: route, isMandatory: publish.isMandatory, frame, rest)
+        return try receiveContent(publish.key, on: route, isMandatory: publish.isMandatory, frame, rest, in: node)
     }
 
     /// A publish that another node has routed for its client.
@@ -33,7 +35,7 @@ extension Channel {
         // While memory is short, a transaction that has come in part is read to its end: only its commit frees its
         // memory.
         let hasBegun = transaction?.publishes.isEmpty == false
-        let isFull = hasBegun ? node.isDiskShort : node.isShort || connection.hasPublishedItsShare
+        let isFull = hasBegun ? node.isDiskShort : node.isShort || connection.hasPublishedItsShare(in: node)
         if isFull || node.isDiskBehind {
             connection.pauseReading()
             return nil
@@ -41,14 +43,14 @@ extension Channel {
         guard let (route, key) = relayRoute(frame.payload) else {
             throw ProtocolException(.frameError, "publish on a relay with arguments that cannot be read")
         }
-        return try receiveContent(key, on: route, isMandatory: false, frame, rest)
+        return try receiveContent(key, on: route, isMandatory: false, frame, rest, in: node)
     }
 
     /// Goes on with the content of a publish: at once if it is all there.
     @inline(__always)
     private func receiveContent(
         _ key: UnsafeRawBufferPointer, on route: Route, isMandatory: Bool, _ frame: ParsedFrame,
-        _ rest: UnsafeRawBufferPointer
+        _ rest: UnsafeRawBufferPointer, in node: Node
     ) throws(ProtocolException) -> Int {
         if let (content, body, used) = wholeContent(in: rest, after: frame.byteCount) {
             try check(content)
@@ -68,7 +70,7 @@ extension Channel {
             let message = PublishedMessage(
                 record: record, bodyBytes: body.count, isPersistent: content.scan.deliveryMode == 2, lifetime: lifetime,
                 isMandatory: isMandatory)
-            take(Publish(message: message, route: route, queues: queues))
+            take(Publish(message: message, route: route, queues: queues), in: node)
             return used
         }
         assembly = PublishAssembly(route: route, key: Array(key), isMandatory: isMandatory)
@@ -82,12 +84,12 @@ extension Channel {
     }
 
     @inline(__always)
-    private func route(_ publish: PublishMethod) throws(ProtocolException) -> Route {
-        if let known = lastRoute,
-            known.answers(publish.key, in: connection.virtualHost, version: node.topologyVersion)
-        {
-            return known
-        }
+    private func route(_ publish: PublishMethod, in node: Node) throws(ProtocolException) -> Route {
+        if let known = lastRoute, known.answers(publish.key, version: node.topologyVersion) { return known }
+        return try newRoute(publish)
+    }
+
+    private func newRoute(_ publish: PublishMethod) throws(ProtocolException) -> Route {
         guard
             let route = node.router.route(
                 key: publish.key, exchange: publish.exchange, routingKey: publish.routingKey,
@@ -138,6 +140,7 @@ extension Channel {
     }
 
     /// Checks the body size and the `user_id` of a content header.
+    @inline(__always)
     private func check(_ content: Content) throws(ProtocolException) {
         let scan = content.scan
         if scan.bodySize > Limits.messageBytes {
@@ -209,9 +212,11 @@ extension Channel {
         let publish = Publish(message: whole.message, route: route, queues: queues)
         #if PLANTED_FAULTS
             // The publish has been confirmed already.
-            if node.plantedFault == .confirmBeforeEnqueue, isConfirming { return _ = node.publish(publish, from: .control) }
+            if node.plantedFault == .confirmBeforeEnqueue, isConfirming {
+                return _ = node.publish(publish, from: .control)
+            }
         #endif
-        take(publish)
+        take(publish, in: node)
     }
 
     /// The route as it is now: the topology may have changed while a body came. Nil if the exchange is gone.
@@ -225,7 +230,7 @@ extension Channel {
 
     /// Publishes a message that has come as a whole, or adds it to the open transaction.
     @inline(__always)
-    private func take(_ publish: Publish) {
+    private func take(_ publish: Publish, in node: Node) {
         if publish.route.isRelayed, transaction == nil, !node.isLocal(publish) { return refuse(publish) }
         connection.countPublish(bodyBytes: publish.message.bodyBytes, copies: publish.queues.count)
         guard transaction == nil else {

@@ -6,8 +6,13 @@ enum Expiration {
     static let longest: Int64 = 100 * 365 * 24 * 60 * 60 * 1000
 
     /// Reads the property; nil without it. Throws RabbitMQ's errors.
+    @inline(__always)
     static func milliseconds(_ text: UnsafeRawBufferPointer?) throws(ProtocolException) -> UInt64? {
         guard let text else { return nil }
+        return try parse(text)
+    }
+
+    private static func parse(_ text: UnsafeRawBufferPointer) throws(ProtocolException) -> UInt64 {
         let expiration = String(decoding: text, as: UTF8.self)
         func invalid(_ why: String) -> ProtocolException {
             ProtocolException(.preconditionFailed, "invalid expiration '\(expiration)': \(why)")

@@ -38,9 +38,10 @@ final class Route {
         self.isDeadLetter = isDeadLetter
     }
 
+    /// Whether this is still the route for a key of its vhost.
     @inline(__always)
-    func answers(_ bytes: UnsafeRawBufferPointer, in virtualHost: VirtualHost, version: UInt64) -> Bool {
-        guard self.version == version, self.virtualHost === virtualHost, key.count == bytes.count else { return false }
+    func answers(_ bytes: UnsafeRawBufferPointer, version: UInt64) -> Bool {
+        guard self.version == version, key.count == bytes.count else { return false }
         return key.withUnsafeBytes { known in
             guard let left = known.baseAddress, let right = bytes.baseAddress else { return true }
             return equal(left, right, known.count)
@@ -85,10 +86,14 @@ struct Router {
         in virtualHost: VirtualHost, node: Node
     ) -> Route? {
         let slot = Router.slot(of: key) & ~1
-        if let known = recent[slot], known.answers(key, in: virtualHost, version: node.topologyVersion) {
+        if let known = recent[slot], known.virtualHost === virtualHost,
+            known.answers(key, version: node.topologyVersion)
+        {
             return known
         }
-        if let known = recent[slot | 1], known.answers(key, in: virtualHost, version: node.topologyVersion) {
+        if let known = recent[slot | 1], known.virtualHost === virtualHost,
+            known.answers(key, version: node.topologyVersion)
+        {
             return known
         }
         guard let found = virtualHost.exchanges[String(decoding: exchange, as: UTF8.self)] else { return nil }

@@ -8,7 +8,7 @@ extension Channel {
         guard let (key, ids, isDeadLetter) = RelayPublish.decode(payload), let relays = node.cluster?.relays else {
             return nil
         }
-        if let known = lastRoute, known.answers(payload, in: connection.virtualHost, version: node.topologyVersion) {
+        if let known = lastRoute, known.answers(payload, version: node.topologyVersion) {
             return (known, key)
         }
         // Deleted queues are left out. If another node leads a queue by now, the message is refused, or passed on with
