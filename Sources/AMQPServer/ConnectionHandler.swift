@@ -31,6 +31,11 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
     private var hasStopped = false
     private var isReading = true
     private var isClosing = false
+    private var pacing = ReadPacing()
+    /// Whether a pause of `pacing` is under way.
+    private var isPausing = false
+    /// Bytes read since the last tick.
+    private var bytesRead = 0
     /// Whether the socket may have left something unsent. Asking it for all connections would take long.
     private var mayHaveUnsent = false
 
@@ -70,6 +75,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var bytes = unwrapInboundIn(data)
+        bytesRead += bytes.readableBytes
         if var kept = unused {
             unused = nil
             kept.writeBuffer(&bytes)
@@ -90,7 +96,24 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         hasStopped = !connection.wantsReading
     }
 
-    func channelReadComplete(context: ChannelHandlerContext) { driver.tick() }
+    func channelReadComplete(context: ChannelHandlerContext) {
+        if bytesRead > 0, !isPausing, pacing.shouldPause(afterReading: bytesRead, at: driver.now.nanoseconds) {
+            pause(context)
+        }
+        bytesRead = 0
+        driver.tick()
+    }
+
+    /// Leaves the socket unread for a moment; see `ReadPacing`.
+    private func pause(_ context: ChannelHandlerContext) {
+        isPausing = true
+        setReading(false, context)
+        context.eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(Int64(ReadPacing.pauseNanoseconds))) {
+            [self] in
+            isPausing = false
+            if let connection { update(connection) }
+        }
+    }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
         // This may be called by a write inside a tick, so the next tick does the rest.
@@ -133,7 +156,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
             unsent = $0.count
             return false
         }
-        setReading(connection.wantsReading && unsent < Self.unreadBytesMax, context)
+        setReading(connection.wantsReading && !isPausing && unsent < Self.unreadBytesMax, context)
     }
 
     private func sendAll(_ connection: Connection, _ context: ChannelHandlerContext) {

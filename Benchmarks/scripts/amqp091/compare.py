@@ -3,7 +3,8 @@
     python3 Benchmarks/scripts/amqp091/compare.py --uri amqp://127.0.0.1:5672 --server-pid PID
         --uri amqp://127.0.0.1:5673 --server-pid PID [--rounds 5] [--duration 5] [-- -size 1000 -confirms 100 …]
 
-Persistent messages with confirms, manual acks by 100. The brokers take turns, round by round, so that all see the same
+Persistent messages with confirms (`-- -confirms 0`: transient ones without), manual acks by 100.
+The brokers take turns, round by round, so that all see the same
 machine; the table shows each one's median round and compares it with the first broker's. What follows `--` goes to the
 program as it is. Needs `golang-go` and `golang-github-rabbitmq-amqp091-go-dev`.
 """

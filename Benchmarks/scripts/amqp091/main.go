@@ -26,7 +26,7 @@ type plan struct {
 	uri      string
 	seconds  float64
 	size     int // octets of a body
-	window   int // most unconfirmed publishes
+	window   int // most unconfirmed publishes; 0 for transient messages without confirms
 	ackBatch int // deliveries acknowledged at once
 	prefetch int // most unacknowledged deliveries
 }
@@ -108,24 +108,31 @@ func run(context context.Context, plan plan) (report, error) {
 		return sums, err
 	}
 	defer publisher.Close()
-	if err := channel.Confirm(false); err != nil {
-		return sums, err
-	}
 	failed := make(chan error, 2)
 	room := make(chan struct{}, plan.window)
 	go consume(deliveries, plan.ackBatch, &sums.Consumed, failed)
-	go settle(channel.NotifyPublish(make(chan amqp.Confirmation, plan.window)), room, &sums.Confirmed, failed)
+	message := amqp.Publishing{DeliveryMode: amqp.Transient, Body: make([]byte, plan.size)}
+	if plan.window > 0 {
+		if err := channel.Confirm(false); err != nil {
+			return sums, err
+		}
+		go settle(channel.NotifyPublish(make(chan amqp.Confirmation, plan.window)), room, &sums.Confirmed, failed)
+		message.DeliveryMode = amqp.Persistent
+	}
 
-	message := amqp.Publishing{DeliveryMode: amqp.Persistent, Body: make([]byte, plan.size)}
 	begin := time.Now()
 	end := begin.Add(time.Duration(plan.seconds * float64(time.Second)))
 	var published int64
 	for time.Now().Before(end) {
-		select {
-		case room <- struct{}{}:
-		case err := <-failed:
-			return sums, err
-		case <-context.Done():
+		if plan.window > 0 {
+			select {
+			case room <- struct{}{}:
+			case err := <-failed:
+				return sums, err
+			case <-context.Done():
+				return sums, context.Err()
+			}
+		} else if context.Err() != nil {
 			return sums, context.Err()
 		}
 		if err := channel.PublishWithContext(context, "", queue.Name, false, false, message); err != nil {
@@ -133,7 +140,7 @@ func run(context context.Context, plan plan) (report, error) {
 		}
 		published++
 	}
-	confirmed, consumed, err := drain(context, published, &sums, failed)
+	confirmed, consumed, err := drain(context, published, plan.window > 0, &sums, failed)
 	if err != nil {
 		return sums, err
 	}
@@ -142,13 +149,13 @@ func run(context context.Context, plan plan) (report, error) {
 }
 
 // Waits until everything published is confirmed and consumed.
-func drain(context context.Context, published int64, sums *report, failed <-chan error) (int64, int64, error) {
+func drain(context context.Context, published int64, confirms bool, sums *report, failed <-chan error) (int64, int64, error) {
 	look := time.NewTicker(time.Millisecond)
 	defer look.Stop()
 	latest, since := int64(-1), time.Now()
 	for {
 		confirmed, consumed := atomic.LoadInt64(&sums.Confirmed), atomic.LoadInt64(&sums.Consumed)
-		if confirmed == published && consumed >= published {
+		if (confirmed == published || !confirms) && consumed >= published {
 			if consumed > published {
 				return 0, 0, fmt.Errorf("%d messages were consumed and %d published", consumed, published)
 			}
@@ -175,12 +182,12 @@ func main() {
 	flag.StringVar(&plan.uri, "uri", "amqp://guest:guest@127.0.0.1:5672/", "AMQP URI of the broker")
 	flag.Float64Var(&plan.seconds, "duration", 5, "seconds of publishing")
 	flag.IntVar(&plan.size, "size", 100, "octets of a body")
-	flag.IntVar(&plan.window, "confirms", 1000, "most unconfirmed publishes")
+	flag.IntVar(&plan.window, "confirms", 1000, "most unconfirmed publishes; 0 for transient messages without confirms")
 	flag.IntVar(&plan.ackBatch, "ack-batch", 100, "deliveries acknowledged at once")
 	flag.IntVar(&plan.prefetch, "prefetch", 500, "most unacknowledged deliveries")
 	flag.Parse()
-	if plan.size < 0 || plan.window < 1 || plan.ackBatch < 1 || plan.prefetch < plan.ackBatch || plan.prefetch > 65535 {
-		fmt.Fprintln(os.Stderr, "amqp091: use -size from 0, -confirms and -ack-batch from 1, -prefetch from the ack batch to 65535")
+	if plan.size < 0 || plan.window < 0 || plan.ackBatch < 1 || plan.prefetch < plan.ackBatch || plan.prefetch > 65535 {
+		fmt.Fprintln(os.Stderr, "amqp091: use -size and -confirms from 0, -ack-batch from 1, -prefetch from the ack batch to 65535")
 		os.Exit(2)
 	}
 	context, stop := signal.NotifyContext(context.Background(), os.Interrupt)
