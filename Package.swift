@@ -27,24 +27,18 @@ let package = Package(
         .library(name: "Monitor", targets: ["Monitor"]),
         .library(name: "Terminal", targets: ["Terminal"]),
     ],
+    // What each package costs in the build: Tests/README.md.
     dependencies: [
         // The command line of `warren`: parsing, help, completion scripts.
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
         // Heap and ordered containers the standard library lacks.
         .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
-        // Event loops and sockets of the broker and of the AMQP client.
+        // Event loops, sockets and the HTTP/1 parser, for servers and clients.
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
-        // AMQP over TLS, which brokers in production ask for.
+        // AMQP and HTTP over TLS, which brokers in production ask for.
         .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.37.0"),
-        // The HTTP client behind a remote management endpoint, TLS included.
-        .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
-        // The HTTP server of the management API.
-        .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.0"),
-        // The levels and lines of the broker's log, and Hummingbird's.
+        // The levels and lines of the broker's log.
         .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
-        // Hummingbird's: the types of its requests and its orderly end.
-        .package(url: "https://github.com/apple/swift-http-types", from: "1.8.0"),
-        .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
         // Themes and configuration are YAML files that people write.
         .package(url: "https://github.com/jpsim/Yams", from: "6.2.0"),
         // Latency percentiles that do not lose the tail.
@@ -100,21 +94,18 @@ let package = Package(
             name: "ManagementClient",
             dependencies: [
                 "Management",
-                .product(name: "AsyncHTTPClient", package: "async-http-client"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
+                .product(name: "NIOTLS", package: "swift-nio"),
+                .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ],
             swiftSettings: settings),
         .target(
             name: "ManagementServer",
             dependencies: [
                 "Access", "Management",
-                .product(name: "Hummingbird", package: "hummingbird"),
-                .product(name: "HummingbirdCore", package: "hummingbird"),
-                .product(name: "HTTPTypes", package: "swift-http-types"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+                .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ],
@@ -182,13 +173,24 @@ let package = Package(
             ],
             swiftSettings: settings),
         .testTarget(
-            name: "ManagementClientTests", dependencies: ["ManagementClient", "Management"],
+            name: "ManagementClientTests",
+            dependencies: [
+                "ManagementClient", "Management", "TestSupport",
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOHTTP1", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
+                .product(name: "NIOSSL", package: "swift-nio-ssl"),
+            ],
             swiftSettings: settings),
         .testTarget(
             name: "ManagementServerTests",
             dependencies: [
                 "Access", "ManagementServer", "ManagementClient", "Management", "AMQPServer", "AMQPClient", "AMQP",
-                "TestSupport",
+                "Broker", "TestSupport",
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOEmbedded", package: "swift-nio"),
+                .product(name: "NIOHTTP1", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
             ],
             swiftSettings: settings),
         .testTarget(name: "MonitorTests", dependencies: ["Monitor", "Management"], swiftSettings: settings),
@@ -204,7 +206,8 @@ let package = Package(
         .testTarget(
             name: "ConformanceTests", dependencies: ["TestSupport"],
             exclude: [
-                "behaviours", "faults", "olddata", "restart.py", "crash.py", "failover.py", "failover_clusters.py",
+                "behaviours", "faults", "olddata", "restart.py", "crash.py", "failover.py",
+                "failover_clusters.py",
                 "killpoint.c", "killpoints.py", "powerloss.c",
             ],
             swiftSettings: settings),

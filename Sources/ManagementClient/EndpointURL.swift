@@ -12,6 +12,9 @@ public struct EndpointURL: Hashable, Sendable {
     public let isEncrypted: Bool
     /// The host.
     public let host: String
+    let port: Int
+    /// The path before "/api", percent-encoded, without a slash at its end.
+    let path: String
     /// The user named in the URL.
     public let user: String?
     /// The password in the URL. Everyone who can list processes can read it, so warn about it.
@@ -19,6 +22,9 @@ public struct EndpointURL: Hashable, Sendable {
 
     /// Whether the URL holds a password, which the caller should warn about.
     public var hasPassword: Bool { password != nil }
+
+    /// The value of the `Host` header: it leaves out the scheme's own port.
+    var authority: String { port == (isEncrypted ? 443 : 80) ? host : "\(host):\(port)" }
 
     /// Parses an http or https URL. The default port is 15672 for http (RabbitMQ's management port) and 443 for https.
     /// Throws ``ConfigurationError/notAnAddress`` for anything else.
@@ -33,7 +39,8 @@ public struct EndpointURL: Hashable, Sendable {
         password = parts.password
         var path = parts.percentEncodedPath
         while path.hasSuffix("/") { path.removeLast() }
-        let port = parts.port ?? (isEncrypted ? 443 : 15672)
+        self.path = path
+        port = parts.port ?? (isEncrypted ? 443 : 15672)
         address = "\(scheme)://\(host):\(port)\(path)"
     }
 

@@ -29,7 +29,7 @@ public final class RemoteEndpoint: Inspecting, Administering {
     ) throws(ConfigurationError) {
         guard url.isEncrypted || url.isLoopback || allowInsecure else { throw .insecure(address: url.address) }
         address = url.address
-        transport = Transport(address: url.address, credentials: credentials, limits: limits)
+        transport = Transport(url, credentials: credentials, limits: limits)
     }
 
     /// After a mistake on the command line, the endpoint is dropped without `shutdown`.

@@ -1,8 +1,8 @@
-import AsyncHTTPClient
 import Management
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import NIOSSL
 
 #if canImport(FoundationEssentials)
     import FoundationEssentials
@@ -35,19 +35,23 @@ extension Transport {
     /// The error for a request that got no complete reply.
     func endpointError(_ error: any Error, of request: Request) -> EndpointError {
         switch error {
-        case let error as EndpointError: error
         case is CancellationError: .cancelled
-        case is NIOTooManyBytesError: .malformed("\(request.resource) is larger than \(limits.largestReply) bytes")
-        case let error as HTTPClientError: endpointError(error)
+        case ExchangeError.replyTooLarge: .malformed("\(request.resource) is larger than \(limits.largestReply) bytes")
+        case ExchangeError.timedOut: .timedOut(address, after: limits.requestTimeout)
+        case ChannelError.connectTimeout: .timedOut(address, after: limits.connectTimeout)
+        case ExchangeError.handshakeTimedOut: .unreachable(address, reason: "TLS handshake timeout")
+        case ExchangeError.shutDown: .unreachable(address, reason: "the endpoint was shut down")
         case let error as NIOConnectionError: .unreachable(address, reason: Self.reason(of: error))
         case let error as IOError: .unreachable(address, reason: Self.reason(of: error))
-        case HTTPParserError.invalidEOFState: .unreachable(address, reason: "the connection was closed")
+        case ExchangeError.connectionClosed, HTTPParserError.invalidEOFState, NIOSSLError.uncleanShutdown,
+            ChannelError.ioOnClosedChannel, ChannelError.eof:
+            .unreachable(address, reason: "the connection was closed")
         case is HTTPParserError: .malformed("\(address) does not speak HTTP")
         default: .unreachable(address, reason: Self.reason(of: error))
         }
     }
 
-    /// Words for errors of the TLS layer, whose types are not imported here; others are named by their type.
+    /// Words for errors of the TLS layer; others are named by their type.
     private static func reason(of error: any Error) -> String {
         let type = String(reflecting: type(of: error))
         guard type.hasPrefix("NIOSSL.") else { return type }
@@ -56,18 +60,6 @@ extension Transport {
         if text.contains("CERTIFICATE_VERIFY_FAILED") { return "its certificate is not trusted" }
         if text.contains("failedToValidateHostname") { return "its certificate is for another host" }
         return "the TLS handshake failed"
-    }
-
-    private func endpointError(_ error: HTTPClientError) -> EndpointError {
-        switch error {
-        case .connectTimeout: .timedOut(address, after: limits.connectTimeout)
-        case .readTimeout, .writeTimeout, .deadlineExceeded, .getConnectionFromPoolTimeout:
-            .timedOut(address, after: limits.requestTimeout)
-        case .cancelled, .requestStreamCancelled: .cancelled
-        case .alreadyShutdown: .unreachable(address, reason: "the endpoint was shut down")
-        case .remoteConnectionClosed: .unreachable(address, reason: "the connection was closed")
-        default: .unreachable(address, reason: error.shortDescription)
-        }
     }
 
     private static func reason(of error: NIOConnectionError) -> String {

@@ -1,7 +1,8 @@
-import AsyncHTTPClient
 import Management
 import NIOCore
 import NIOHTTP1
+import NIOPosix
+import NIOSSL
 
 #if canImport(FoundationEssentials)
     import FoundationEssentials
@@ -32,36 +33,43 @@ struct Transport: Sendable {
         var location: String?
     }
 
-    let address: String
     let limits: RemoteLimits
+    private let url: EndpointURL
     private let authorization: String
-    private let client: HTTPClient
+    private let pool: NIOLoopBoundBox<ConnectionPool>
 
-    init(address: String, credentials: Credentials, limits: RemoteLimits) {
-        self.address = address
+    var address: String { url.address }
+
+    /// `authorities` are those that may sign the server's certificate; by default the system's.
+    init(
+        _ url: EndpointURL, credentials: Credentials, limits: RemoteLimits, authorities: NIOSSLTrustRoots = .default
+    ) {
+        self.url = url
         self.limits = limits
         authorization = credentials.authorization
-        var configuration = HTTPClient.Configuration(
-            redirectConfiguration: .disallow,
-            timeout: .init(connect: TimeAmount(limits.connectTimeout), read: TimeAmount(limits.requestTimeout)))
-        // HTTP/1 only: one request per connection, so the pool's limit is the limit of requests in flight.
-        configuration.httpVersion = .http1Only
-        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = RemoteLimits.requestsInFlight
-        // The caller decides when to try again, or which endpoint to ask instead.
-        configuration.connectionPool.retryConnectionEstablishment = false
-        // Shorter than RabbitMQ's 60 s, so that a request does not meet a connection being closed.
-        configuration.connectionPool.idleTimeout = .seconds(30)
-        client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+        var tls = TLSConfiguration.makeClientConfiguration()
+        tls.trustRoots = authorities
+        tls.applicationProtocols = ["http/1.1"]
+        let target = HTTPConnection.Target(
+            host: url.host.filter { $0 != "[" && $0 != "]" }, port: url.port,
+            tls: url.isEncrypted ? Result { try NIOSSLContext(configuration: tls) } : nil,
+            timeout: TimeAmount(limits.connectTimeout))
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        pool = .makeBoxSendingValue(ConnectionPool(target, on: loop), eventLoop: loop)
     }
 
     func shutdown() async {
-        // Fails only if the client was shut down before.
-        try? await client.shutdown()
+        await withCheckedContinuation { continuation in
+            pool.eventLoop.execute {
+                pool.value.shutdown()
+                continuation.resume()
+            }
+        }
     }
 
     /// Shuts down without waiting for it.
     func abandon() {
-        let _: EventLoopFuture<Void> = client.shutdown()
+        pool.eventLoop.execute { pool.value.shutdown() }
     }
 
     /// Sends a request and returns a reply of status 2xx; everything else is an error.
@@ -74,50 +82,39 @@ struct Transport: Sendable {
     // MARK: Exchange
 
     private func exchange(_ request: Request) async throws(EndpointError) -> Reply {
+        let loop = pool.eventLoop
+        let exchange = HTTPExchange(
+            head: head(of: request), body: request.body, largestReply: limits.largestReply, reply: loop.makePromise())
+        let timer = loop.scheduleTask(in: TimeAmount(limits.requestTimeout)) {
+            exchange.reply.fail(ExchangeError.timedOut)
+        }
+        defer { timer.cancel() }
         do {
-            return try await withThrowingTaskGroup(of: Reply?.self) { group in
-                group.addTask { try await self.send(request) }
-                group.addTask {
-                    try await Task.sleep(for: self.limits.requestTimeout)
-                    return nil
-                }
-                defer { group.cancelAll() }
-                guard let first = try await group.next(), let reply = first else {
-                    throw EndpointError.timedOut(self.address, after: self.limits.requestTimeout)
-                }
-                return reply
+            return try await withTaskCancellationHandler {
+                loop.execute { pool.value.add(exchange) }
+                return try await exchange.reply.futureResult.get()
+            } onCancel: {
+                exchange.reply.fail(CancellationError())
             }
         } catch {
             throw endpointError(error, of: request)
         }
     }
 
-    private func send(_ request: Request) async throws -> Reply {
-        var message = HTTPClientRequest(url: address + request.path)
-        message.method = request.method
+    private func head(of request: Request) -> HTTPRequestHead {
         // No Accept: RabbitMQ answers 406 to one on requests that have no reply body.
-        message.headers = ["Authorization": authorization, "User-Agent": "warren"]
+        var headers: HTTPHeaders = ["Host": url.authority, "Authorization": authorization, "User-Agent": "warren"]
         for (name, value) in request.headers {
             let line = value.unicodeScalars.map { $0.isASCII && $0.value >= 32 && $0.value != 127 ? $0 : " " }
-            message.headers.add(name: name, value: String(String.UnicodeScalarView(line)))
+            headers.add(name: name, value: String(String.UnicodeScalarView(line)))
         }
-        if let body = request.body {
-            message.headers.add(name: "Content-Type", value: "application/json")
-            message.body = .bytes(body)
+        if request.body != nil { headers.add(name: "Content-Type", value: "application/json") }
+        // PUT and POST state their length even without a body (RFC 9110 §8.6).
+        if request.body != nil || request.method == .PUT || request.method == .POST {
+            headers.add(name: "Content-Length", value: "\(request.body?.readableBytes ?? 0)")
         }
-        let response = try await client.execute(message, timeout: TimeAmount(limits.requestTimeout))
-        let status = Int(response.status.code)
-        let limit = status < 300 ? limits.largestReply : RemoteLimits.largestErrorBody
-        var reply = Reply(
-            status: status, body: ByteBuffer(), retryAfter: response.headers.first(name: "Retry-After"),
-            location: response.headers.first(name: "Location"))
-        do {
-            reply.body = try await response.body.collect(upTo: limit)
-        } catch is NIOTooManyBytesError where status >= 300 {
-            // The status tells enough; the rest of an endless error page does not matter.
-        }
-        try Task.checkCancellation()
-        return reply
+        return HTTPRequestHead(
+            version: .http1_1, method: request.method, uri: url.path + request.path, headers: headers)
     }
 
     // MARK: Bodies

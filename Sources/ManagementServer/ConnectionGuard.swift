@@ -1,31 +1,53 @@
-internal import Access
 internal import NIOCore
+internal import NIOHTTP1
 
-/// Limits the number of connections and their read buffers, and closes connections without traffic.
-final class ConnectionGuard: ChannelInboundHandler, RemovableChannelHandler {
-    typealias InboundIn = NIOAny
+/// Closes a connection that has been without traffic for too long, and one whose listener stops.
+///
+/// An `IdleStateHandler` behind the decoder reports each period of silence. So headers count as traffic only when they
+/// are complete, and a client cannot hold a connection by sending them slowly. A client that waits for an answer gets
+/// two periods. No answer takes as long: that client does not read.
+final class ConnectionGuard: ChannelDuplexHandler {
+    typealias InboundIn = HTTPServerRequestPart
+    typealias OutboundIn = HTTPServerResponsePart
 
-    /// A connection without traffic is closed after this time: its client does not read the answers. No answer takes as
-    /// long.
-    private static let patience = TimeAmount.seconds(120)
-    private static let readBytes = 16_384
+    /// Requests whose headers have arrived and whose answer is not written yet.
+    private var unanswered = 0
+    private var isReadingBody = false
+    /// Whether one period of silence has passed since the last traffic.
+    private var wasSilent = false
+    private var isStopping = false
 
-    /// The handlers of one connection that come before its requests are answered.
-    static func handlers() -> [any RemovableChannelHandler] {
-        [IdleStateHandler(allTimeout: patience), ConnectionGuard()]
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        wasSilent = false
+        switch Self.unwrapInboundIn(data) {
+        case .head:
+            unanswered += 1
+            isReadingBody = true
+        case .body: break
+        case .end: isReadingBody = false
+        }
+        context.fireChannelRead(data)
     }
 
-    func handlerAdded(context: ChannelHandlerContext) {
-        // Fails only on a channel that is closed already.
-        try? context.channel.syncOptions?.setOption(
-            .recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: Self.readBytes))
-        let isRoomy = try? context.pipeline.syncOperations.withUnsafeTransportIfAvailable(
-            of: NIOBSDSocket.Handle.self, OpenFiles.hasRoom)
-        if isRoomy == false { context.close(promise: nil) }
+    func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
+        wasSilent = false
+        context.write(data, promise: promise)
+        guard case .end = Self.unwrapOutboundIn(data) else { return }
+        unanswered -= 1
+        guard isStopping, unanswered <= 0 else { return }
+        context.flush()
+        context.close(promise: nil)
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        guard event is IdleStateHandler.IdleStateEvent else { return context.fireUserInboundEventTriggered(event) }
-        context.close(promise: nil)
+        switch event {
+        case is IdleStateHandler.IdleStateEvent:
+            if unanswered <= 0 || isReadingBody || wasSilent { context.close(promise: nil) }
+            wasSilent = true
+        case is ChannelShouldQuiesceEvent:
+            isStopping = true
+            if unanswered <= 0 { context.close(promise: nil) }
+        default: context.fireUserInboundEventTriggered(event)
+        }
     }
 }

@@ -10,6 +10,8 @@ public struct ManagementSettings: Sendable {
     public var loginRefused: @Sendable (_ user: String, _ address: String) -> Void = { _, _ in }
     /// Limits the memory that the bodies of requests take.
     public var bodies: RequestBodies
+    /// A connection without traffic is closed after this time: see ``ConnectionGuard``.
+    var silence = Duration.seconds(60)
 
     /// Guest and this machine's own names unless told otherwise.
     public init(users: Users = Users(), hostNames: [String] = [], bodies: RequestBodies = RequestBodies()) {

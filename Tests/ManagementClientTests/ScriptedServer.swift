@@ -35,9 +35,13 @@ final class ScriptedServer: Sendable {
     private let answer: @Sendable (Request) -> Reply
     private let log = Mutex<[Request]>([])
     private let connections = Mutex<[Int32]>([])
+    private let accepted = Atomic(0)
 
     /// All requests so far.
     var requests: [Request] { log.withLock { $0 } }
+    /// Connections so far, closed ones included.
+    var connectionCount: Int { accepted.load(ordering: .relaxed) }
+    var openConnectionCount: Int { connections.withLock { $0.count } }
     var url: String { "http://127.0.0.1:\(port)" }
 
     /// A server that sends `greeting` to every connection unasked, then answers requests.
@@ -67,10 +71,16 @@ final class ScriptedServer: Sendable {
         connections.withLock { for connection in $0 { shutdown(connection, Int32(SHUT_RDWR)) } }
     }
 
+    /// Closes the sending half of each connection. A connection counts as open until the client has closed it too.
+    func hangUp() {
+        connections.withLock { for connection in $0 { shutdown(connection, Int32(SHUT_WR)) } }
+    }
+
     private func acceptAll() {
         while true {
             let connection = accept(listener, nil, nil)
             guard connection >= 0 else { break }
+            accepted.add(1, ordering: .relaxed)
             connections.withLock { $0.append(connection) }
             Thread.detachNewThread { self.serve(connection) }
         }

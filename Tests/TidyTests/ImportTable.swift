@@ -32,11 +32,8 @@ enum ImportTable {
         "Console": Row(["Management", "Monitor", "Terminal"], packages: ["Yams"]),
         // Drills passes AMQP methods to the client, and runs the load on event loops of its own.
         "Drills": Row(["AMQP", "AMQPClient", "Management"], packages: nio.union(["Histogram"])),
-        "ManagementClient": Row(
-            ["Management"], packages: nio.union(["AsyncHTTPClient", "NIOHTTP1", "NIOSSL", "NIOFoundationCompat"])),
-        "ManagementServer": Row(
-            ["Access", "Management"],
-            packages: nio.union(["Hummingbird", "HummingbirdCore", "HTTPTypes", "Logging", "ServiceLifecycle"])),
+        "ManagementClient": Row(["Management"], packages: nio.union(["NIOHTTP1", "NIOSSL", "NIOTLS"])),
+        "ManagementServer": Row(["Access", "Management"], packages: nio.union(["NIOHTTP1"])),
         "Monitor": Row(["Management"]),
         "Moving": Row(["AMQP", "AMQPClient", "Management"], packages: nio),
         "Terminal": Row(["CNcurses"]),
@@ -44,7 +41,7 @@ enum ImportTable {
             [
                 "Access", "AMQP", "AMQPClient", "AMQPServer", "Broker", "Console", "Drills", "Journal", "Management",
                 "ManagementClient", "CMalloc", "ManagementServer", "Monitor", "Moving", "Terminal",
-            ], packages: ["ArgumentParser", "Logging", "ServiceLifecycle", "Yams"]),
+            ], packages: ["ArgumentParser", "Logging", "Yams"]),
     ]
 
     /// Modules that come with the toolchain.

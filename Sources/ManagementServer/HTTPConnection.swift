@@ -1,0 +1,124 @@
+internal import Access
+internal import NIOCore
+internal import NIOHTTP1
+
+/// One connection to the management port. Reads its requests and answers them, one after the other.
+///
+/// The socket is read only as fast as requests are answered, and the next request waits until the client has read the
+/// last answer. So neither requests nor answers pile up in memory.
+struct HTTPConnection: Sendable {
+    private typealias Parts = NIOAsyncChannelInboundStream<HTTPServerRequestPart>.AsyncIterator
+    private typealias Writer = NIOAsyncChannelOutboundWriter<HTTPServerResponsePart>
+
+    /// Most bytes of a refused body that are read before the answer, on a connection that ends with the answer.
+    private static let longestPassedOver = 2 * RequestBodies.largest
+    /// Most bytes of a request's headers.
+    private static let headerBytes = 16_384
+    /// Most headers of a request.
+    private static let headerCount = 1_000
+
+    private let stream: NIOAsyncChannel<HTTPServerRequestPart, HTTPServerResponsePart>
+    private let api: ManagementAPI
+    private let bodies: RequestBodies
+
+    var channel: any Channel { stream.channel }
+
+    /// Prepares a new connection, on its event loop. Throws if the process is short of file descriptors. The caller
+    /// must call `serve`: SwiftNIO traps if the stream is dropped unused.
+    init(_ channel: any Channel, api: ManagementAPI, settings: ManagementSettings) throws {
+        let pipeline = channel.pipeline.syncOperations
+        let isRoomy = try pipeline.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self, OpenFiles.hasRoom)
+        guard isRoomy ?? true else { throw ChannelError.ioOnClosedChannel }
+        var limits = NIOHTTPDecoderLimitConfiguration()
+        limits.maxHeaderFieldSize = Self.headerBytes
+        limits.maxHeaderListSize = Self.headerBytes
+        limits.maxHeaderFieldCount = Self.headerCount
+        // Limits the bytes that wait to be parsed.
+        let decoder = ByteToMessageHandler(
+            HTTPRequestDecoder(limitConfiguration: limits), maximumBufferSize: 4 * Self.headerBytes)
+        try pipeline.addHandlers(
+            HTTPResponseEncoder(), decoder, NIOHTTPResponseHeadersValidator(),
+            IdleStateHandler(allTimeout: TimeAmount(settings.silence)), ConnectionGuard())
+        stream = try NIOAsyncChannel(
+            wrappingChannelSynchronously: channel, configuration: .init(isOutboundHalfClosureEnabled: true))
+        self.api = api
+        bodies = settings.bodies
+    }
+
+    /// Returns when the connection is closed.
+    func serve() async {
+        do {
+            try await stream.executeThenClose { inbound, writer in
+                var parts = inbound.makeAsyncIterator()
+                do {
+                    try await answerRequests(&parts, to: writer)
+                } catch is HTTPParserError {
+                    let reply = APIReply(status: 400, headers: [("connection", "close")])
+                    try await writer.write(contentsOf: reply.parts(withBody: false))
+                }
+                // Closes the sending half only: a full close would drop the part of the answer that is not sent yet.
+                writer.finish()
+                try await channel.closeFuture.get()
+            }
+        } catch {
+            // The client has gone, or `ConnectionGuard` has closed the connection: no client is left to tell.
+        }
+    }
+
+    private func answerRequests(_ parts: inout Parts, to writer: Writer) async throws {
+        while let part = try await parts.next() {
+            // Skips the rest of a refused request.
+            guard case .head(let head) = part else { continue }
+            var reply = await reply(to: head, &parts)
+            if head.endsConnection { reply.headers.append(("connection", "close")) }
+            try await writer.write(contentsOf: reply.parts(withBody: head.method != .HEAD))
+            if head.endsConnection { return }
+        }
+    }
+
+    private func reply(to head: HTTPRequestHead, _ parts: inout Parts) async -> APIReply {
+        var taken = 0
+        do throws(APIFailure) {
+            defer { bodies.give(taken) }
+            var request = try APIRequest(head, from: Client(channel))
+            // The password is checked first: the body of a stranger is never kept in memory.
+            let user = try await api.admit(request)
+            guard let body = try await readBody(&parts, taken: &taken) else {
+                return APIFailure.bad("the body ended before its end").reply
+            }
+            request.body = body
+            return await api.reply(to: request, from: user)
+        } catch {
+            // A client that is still sending would never see the answer on a connection that closes.
+            if head.endsConnection { await passOver(&parts) }
+            return error.reply
+        }
+    }
+
+    /// Reads a body; nil if it is cut off or badly framed. Throws if it is too large, or if all bodies in memory are
+    /// too large together. `taken` is the memory that the caller must give back.
+    private func readBody(_ parts: inout Parts, taken: inout Int) async throws(APIFailure) -> [UInt8]? {
+        var bytes: [UInt8] = []
+        while let part = try? await parts.next() {
+            guard case .body(let piece) = part else { return bytes }
+            guard bytes.count + piece.readableBytes <= RequestBodies.largest else {
+                throw APIFailure(
+                    status: 413, error: "payload_too_large", reason: "a body has up to \(RequestBodies.largest) bytes")
+            }
+            guard bodies.take(piece.readableBytes) else {
+                throw APIFailure(
+                    status: 503, error: "service_unavailable",
+                    reason: "the bodies of other requests take all the room there is: try again")
+            }
+            taken += piece.readableBytes
+            bytes += piece.readableBytesView
+        }
+        return nil
+    }
+
+    /// Reads the rest of a body without keeping it. An error ends the reading: the refusal is the answer in any case.
+    private func passOver(_ parts: inout Parts) async {
+        var left = Self.longestPassedOver
+        while left >= 0, case .body(let piece)? = try? await parts.next() { left -= piece.readableBytes }
+    }
+}

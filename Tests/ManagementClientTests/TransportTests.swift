@@ -1,0 +1,204 @@
+import Foundation
+import Management
+import NIOCore
+import NIOHTTP1
+import NIOPosix
+import NIOSSL
+import Synchronization
+import TestSupport
+import Testing
+
+@testable import ManagementClient
+
+/// The HTTP client below a remote endpoint: connections, framing and TLS.
+@Suite(.timeLimit(.minutes(5))) struct TransportTests {
+    private static let certificates = Repository.root.appending(path: "Tests/AMQPClientTests/Certificates").path
+    private static let patient = RemoteLimits(connectTimeout: .seconds(90), requestTimeout: .seconds(90))
+
+    private func transport(
+        _ url: String, limits: RemoteLimits = patient, authorities: NIOSSLTrustRoots = .default
+    ) throws -> Transport {
+        Transport(
+            try EndpointURL(url), credentials: Credentials(user: "u", password: "p"), limits: limits,
+            authorities: authorities)
+    }
+
+    private func withTransport(
+        path: String = "", _ answer: @escaping @Sendable (ScriptedServer.Request) -> ScriptedServer.Reply,
+        _ body: (Transport, ScriptedServer) async throws -> Void
+    ) async throws {
+        let server = try ScriptedServer(answer)
+        defer { server.stop() }
+        let transport = try transport(server.url + path)
+        defer { transport.abandon() }
+        try await body(transport, server)
+    }
+
+    @Test("requests that follow each other use one connection")
+    func reuse() async throws {
+        try await withTransport({ .json($0.line) }) { transport, server throws in
+            for path in ["/a", "/b", "/c"] { #expect(try await transport.text(path) == "GET \(path)") }
+            #expect(server.connectionCount == 1)
+        }
+    }
+
+    @Test("a kept connection that the server has closed is replaced by a new one")
+    func stale() async throws {
+        try await withTransport({ .json($0.line) }) { transport, server in
+            #expect(try await transport.text("/a") == "GET /a")
+            server.hangUp()
+            try await eventually("the client to close too") { server.openConnectionCount == 0 ? true : nil }
+            #expect(try await transport.text("/b") == "GET /b")
+        }
+    }
+
+    @Test("a request whose connection closes without a reply is not sent again")
+    func noRetry() async throws {
+        try await withTransport({ $0.line == "GET /a" ? .json("") : .sendAndClose("") }) { transport, server in
+            _ = try await transport.text("/a")
+            await #expect(throws: EndpointError.unreachable(server.url, reason: "the connection was closed")) {
+                try await transport.text("/b", method: .POST)
+            }
+            #expect(server.requests.map(\.line) == ["GET /a", "POST /b"])
+        }
+    }
+
+    @Test(
+        "a connection is not used again after Connection: close, or after a reply too many",
+        arguments: [
+            "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 2\r\n\r\nok",
+            "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nokHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nno",
+        ])
+    func notReused(reply: String) async throws {
+        try await withTransport({ _ in .send(reply) }) { transport, server throws in
+            for _ in 0..<2 { #expect(try await transport.text("/") == "ok") }
+            #expect(server.connectionCount == 2)
+        }
+    }
+
+    @Test("a reply may come in chunks, and after 100 Continue")
+    func framing() async throws {
+        let chunks = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\no\r\n1\r\nk\r\n0\r\n\r\n"
+        try await withTransport({ _ in .send("HTTP/1.1 100 Continue\r\n\r\n" + chunks) }) { transport, _ throws in
+            #expect(try await transport.text("/") == "ok")
+        }
+    }
+
+    @Test("an endless error page gives its status without being read to the end")
+    func endlessErrorPage() async throws {
+        let page = "HTTP/1.1 502 X\r\n\r\n" + String(repeating: " ", count: RemoteLimits.largestErrorBody)
+        try await withTransport({ _ in .drip(page) }) { transport, _ in
+            await #expect(throws: EndpointError.server(status: 502, reason: "status 502")) {
+                try await transport.text("/")
+            }
+        }
+    }
+
+    @Test("a request names the host, keeps the URL's path, and states its length where a body is usual")
+    func headers() async throws {
+        try await withTransport(path: "/mq%20a/", { _ in .json("") }) { transport, server in
+            for method in [HTTPMethod.GET, .PUT] { _ = try await transport.text("/api/vhosts/%2F", method: method) }
+            let common = ["host": "127.0.0.1:\(server.port)", "authorization": "Basic dTpw", "user-agent": "warren"]
+            #expect(server.requests.map(\.line) == ["GET /mq%20a/api/vhosts/%2F", "PUT /mq%20a/api/vhosts/%2F"])
+            #expect(server.requests.map(\.headers) == [common, common.merging(["content-length": "0"]) { $1 }])
+        }
+        #expect(try EndpointURL("https://mq.example").authority == "mq.example")
+        #expect(try EndpointURL("http://[::1]").authority == "[::1]:15672")
+    }
+
+    @Test("a cancelled request closes its connection and leaves its place to the next; one that waits is never sent")
+    func cancellation() async throws {
+        try await withTransport({ $0.line == "GET /hang" ? .hang : .json("ok") }) { transport, server in
+            let running = (0..<2).map { _ in Task { try await transport.text("/hang") } }
+            try await eventually("two requests") { server.requests.count == 2 ? true : nil }
+            for call in [Task { try await transport.text("/waits") }] + running {
+                call.cancel()
+                await #expect(throws: EndpointError.cancelled) { try await call.value }
+            }
+            try await eventually("both connections to close") { server.openConnectionCount == 0 ? true : nil }
+            #expect(try await transport.text("/next") == "ok")
+            #expect(server.requests.map(\.line) == ["GET /hang", "GET /hang", "GET /next"])
+        }
+    }
+
+    @Test("shutting down cancels the running request and closes every connection")
+    func shutdown() async throws {
+        try await withTransport({ $0.line == "GET /hang" ? .hang : .json("") }) { transport, server in
+            let call = Task { try await transport.text("/hang") }
+            try await eventually("the request") { server.requests.first }
+            _ = try await transport.text("/other")
+            await transport.shutdown()
+            await #expect(throws: EndpointError.cancelled) { try await call.value }
+            try await eventually("both connections to close") { server.openConnectionCount == 0 ? true : nil }
+        }
+    }
+
+    // MARK: TLS
+
+    /// Answers each request with "ok", and counts the requests.
+    private final class Responder: ChannelInboundHandler, Sendable {
+        typealias InboundIn = ByteBuffer
+        let requests = Atomic(0)
+
+        func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+            guard String(buffer: Self.unwrapInboundIn(data)).hasSuffix("\r\n\r\n") else { return }
+            requests.add(1, ordering: .relaxed)
+            let reply = ByteBuffer(string: "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+            context.writeAndFlush(NIOAny(reply), promise: nil)
+        }
+    }
+
+    @Test("over TLS a request is sent only to a server whose certificate is trusted and names the host")
+    func tls() async throws {
+        let context = try NIOSSLContext(
+            configuration: .makeServerConfiguration(
+                certificateChain: NIOSSLCertificate.fromPEMFile(Self.certificates + "/server.pem").map {
+                    .certificate($0)
+                },
+                privateKey: .privateKey(NIOSSLPrivateKey(file: Self.certificates + "/server.key", format: .pem))))
+        let responder = Responder()
+        let server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+            .childChannelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    try channel.pipeline.syncOperations.addHandlers(NIOSSLServerHandler(context: context), responder)
+                }
+            }
+            .bind(host: "127.0.0.1", port: 0).get()
+        defer { server.close(promise: nil) }
+        let port = try #require(server.localAddress?.port)
+        let authority = NIOSSLTrustRoots.file(Self.certificates + "/authority.pem")
+        let refusals = [
+            (try transport("https://localhost:\(port)"), "its certificate is not trusted"),
+            (try transport("https://127.0.0.1:\(port)", authorities: authority), "its certificate is for another host"),
+        ]
+        for (transport, reason) in refusals {
+            await #expect(throws: EndpointError.unreachable(transport.address, reason: reason)) {
+                try await transport.text("/")
+            }
+        }
+        let trusting = try transport("https://localhost:\(port)", authorities: authority)
+        for _ in 0..<2 { #expect(try await trusting.text("/") == "ok") }
+        await trusting.shutdown()
+        let requests = responder.requests.load(ordering: .relaxed)
+        #expect(requests == 2)
+    }
+
+    @Test("a TLS handshake without an answer ends at the connect timeout")
+    func silentHandshake() async throws {
+        let server = try ScriptedServer { _ in .hang }
+        defer { server.stop() }
+        var limits = Self.patient
+        limits.connectTimeout = .seconds(2)
+        let transport = try transport("https://127.0.0.1:\(server.port)", limits: limits)
+        await #expect(throws: EndpointError.unreachable(transport.address, reason: "TLS handshake timeout")) {
+            try await transport.text("/")
+        }
+    }
+}
+
+extension Transport {
+    /// The body of a successful reply.
+    fileprivate func text(_ path: String, method: HTTPMethod = .GET) async throws -> String {
+        String(buffer: try await perform(Request(method: method, path: path, resource: "it")).body)
+    }
+}
