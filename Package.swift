@@ -206,7 +206,7 @@ let package = Package(
         .testTarget(
             name: "ConformanceTests", dependencies: ["TestSupport"],
             exclude: [
-                "behaviours", "faults", "olddata", "restart.py", "crash.py", "failover.py",
+                "behaviours", "faults", "olddata", "bare_debian.py", "restart.py", "crash.py", "failover.py",
                 "failover_clusters.py",
                 "killpoint.c", "killpoints.py", "powerloss.c",
             ],

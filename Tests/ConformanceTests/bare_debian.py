@@ -1,0 +1,111 @@
+"""Starts the one file for a server on a Debian that has only its required packages. `Tests/one-file test` runs this.
+
+    bare_debian.py WARREN ROOT
+
+ROOT is the folder of that Debian; debootstrap makes it the first time. Run as root in a mount namespace of its own
+(`unshare --mount`), so that the mounts in ROOT end with this script.
+"""
+import json
+import os
+import shlex
+import shutil
+import subprocess
+import sys
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), "faults"))
+from amqp import pause
+from broker import Broker
+
+# The libraries that every Debian has, because apt needs them.
+SYSTEM_LIBRARIES = {"libc", "libm", "libgcc_s", "libstdc++"}
+PATIENCE_S = 60
+
+
+def output(*command):
+    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def check(is_true, text):
+    print("ok:" if is_true else "FAILED:", text, flush=True)
+    if not is_true:
+        sys.exit(1)
+
+
+def install_debian(root):
+    """Installs this machine's release if that is a Debian, and otherwise the stable one."""
+    with open("/etc/os-release") as file:
+        system = dict(line.strip().split("=", 1) for line in file if "=" in line)
+    suite = system.get("VERSION_CODENAME", "stable") if system["ID"] == "debian" else "stable"
+    shutil.rmtree(root + ".part", ignore_errors=True)
+    output("debootstrap", "--variant=minbase", suite, root + ".part", "http://deb.debian.org/debian")
+    os.rename(root + ".part", root)
+
+
+def wait_for_screen(tmux, *texts):
+    """Returns the screen once it shows all texts."""
+    deadline = time.monotonic() + PATIENCE_S
+    while True:
+        screen = output(*tmux, "capture-pane", "-p")
+        if all(text in screen for text in texts):
+            return screen
+        if time.monotonic() > deadline:
+            check(False, f"the console does not show {texts}:\n{screen}")
+        pause(0.1)
+
+
+def check_console(inside, broker):
+    tmux = ["tmux", "-u", "-f", "/dev/null", "-S", os.path.join(broker.folder, "tmux")]
+    console = [*inside, "TERM=xterm-256color", "WARREN_USER=guest", "WARREN_PASSWORD=guest", "warren", "--connect",
+               f"http://localhost:{broker.http_ports[0]}"]
+    output(*tmux, "new-session", "-d", "-x", "80", "-y", "24", shlex.join(console) + "; echo exit $?; cat")
+    try:
+        wait_for_screen(tmux, "Queues", "LIVE", "─" * 80)
+        output(*tmux, "send-keys", "2")
+        print(wait_for_screen(tmux, "orders").rstrip())
+        output(*tmux, "send-keys", "q")
+        wait_for_screen(tmux, "exit 0")
+        check(True, "the console draws the queue, and q ends it")
+    finally:
+        output(*tmux, "kill-server")
+
+
+def main(binary, root):
+    if not os.path.exists(root):
+        install_debian(root)
+    shutil.copy(binary, f"{root}/usr/local/bin/warren")
+    output("mount", "-t", "proc", "proc", f"{root}/proc")
+    output("mount", "--rbind", "/dev", f"{root}/dev")
+    output("mount", "-t", "tmpfs", "tmpfs", f"{root}/tmp")
+    with open(f"{root}/etc/hosts", "w") as hosts:
+        hosts.write("127.0.0.1 localhost\n")
+    inside = ["chroot", "--userspec=nobody:nogroup", root, "env", "-i", "PATH=/usr/local/bin:/usr/bin:/bin", "HOME=/tmp",
+              "LANG=C.UTF-8"]
+    version = output(*inside, "cat", "/etc/debian_version").strip()
+    print(f"Debian {version} with {len(output(*inside, 'dpkg-query', '-W').splitlines())} packages")
+
+    listed = output(*inside, "ldd", "/usr/local/bin/warren").splitlines()
+    libraries = {line.split()[0].partition(".so")[0] for line in listed if "=>" in line}
+    check(libraries <= SYSTEM_LIBRARIES, f"the file loads {', '.join(sorted(libraries))}")
+
+    with Broker(binary) as broker:
+        broker.command = [*inside, "warren", "serve", "--amqp-port", "0", "--http-port", "0"]
+        if not broker.start():
+            with open(broker.errors) as errors:
+                check(False, f"the broker does not start: {errors.read()}")
+        client = broker.client()
+        client.declare("orders")
+        client.confirms()
+        client.publish_and_wait("orders", b"order 1")
+        check(client.ready("orders") == 1, "a message published over AMQP is in its queue")
+        request = {"count": 1, "ackmode": "ack_requeue_true", "encoding": "auto"}
+        status, body = broker.http("POST", "queues/%2F/orders/get", json.dumps(request).encode())
+        check(status == 200 and json.loads(body)[0]["payload"] == "order 1", "the message is read over HTTP")
+        check_console(inside, broker)
+        check(broker.stop() == 0, "SIGTERM stops the broker cleanly")
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3:
+        sys.exit(__doc__)
+    main(*sys.argv[1:])
