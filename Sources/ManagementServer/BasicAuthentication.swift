@@ -28,7 +28,7 @@ final class BasicAuthentication: Sendable {
         let now = UInt64((ContinuousClock.now - begin) / .milliseconds(1))
         let wait = failures.withLock { $0.note(given?.name ?? "", from: client.address, at: now) }
         settings.loginRefused(given?.name ?? "", client.address)
-        // The sleep is cancelled only if the client has gone; nobody waits for the answer then.
+        // The sleep is cancelled only if the client has gone; no answer is needed then.
         try? await Task.sleep(for: .milliseconds(wait))
         guard given?.name == Users.guest, !client.isOnThisMachine else { throw .unauthorized }
         throw APIFailure(status: 401, error: "not_authorized", reason: "User can only log in via localhost")

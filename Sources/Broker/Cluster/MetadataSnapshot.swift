@@ -103,7 +103,7 @@ extension Node {
                         .declareExchange(virtualHost: host.name, name: exchange.name, settings: exchange.settings)
                     ))
             }
-            for queue in host.queues.values.sorted(by: { $0.id < $1.id }) {
+            for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) {
                 changes.append(
                     (queue.id, .declareQueue(virtualHost: host.name, name: queue.name, settings: queue.settings)))
             }
@@ -143,7 +143,7 @@ extension Node {
             }
             // Replaces all policies in one step: no queue may see its old policy cleared before it gets the new one.
             replacePolicies(keptPolicies[host.name] ?? [], in: host)
-            for queue in host.queues.values.sorted(by: { $0.id < $1.id }) where !keptQueues.contains(queue.id) {
+            for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) where !keptQueues.contains(queue.id) {
                 host.removeQueue(queue.name)
                 _ = retire(queue)
             }

@@ -105,7 +105,7 @@ extension Node {
     /// "Clustering": transient queues are deleted with their node).
     func removeLost(of node: UInt32, before incarnation: UInt64) {
         for host in sortedVirtualHosts {
-            for queue in host.queues.values.sorted(by: { $0.id < $1.id }) where !queue.isDurable {
+            for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) where !queue.isDurable {
                 guard let declared = queue.home, declared.node == node, declared.incarnation < incarnation
                 else { continue }
                 host.removeQueue(queue.name)

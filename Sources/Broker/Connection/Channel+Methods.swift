@@ -155,7 +155,7 @@ extension Channel {
     private func receive(_ declare: QueueDeclare) throws(ProtocolException) {
         var name = declare.queue
         if !declare.passive {
-            if name.hasPrefix("amq."), connection.virtualHost.queues[name] == nil {
+            if name.hasPrefix("amq."), connection.virtualHost.queuesByName[name] == nil {
                 try checkNotReserved(name, "queue")
             }
             if name.isEmpty { name = node.uniqueName(prefix: "amq.gen-") }

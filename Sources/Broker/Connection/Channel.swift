@@ -441,7 +441,8 @@ final class Channel {
             queue.pendingGets -= 1
             queue.putBack(entry)
         }
-        for last in lastDeliveries { node.store.release(last.entry.record) }  // order-free: an array
+        // order-free: an array
+        for last in lastDeliveries { node.store.release(last.entry.record) }
         lastDeliveries = []
         settleDecidedOnOtherNodes()
         if !connection.relays.isEmpty {

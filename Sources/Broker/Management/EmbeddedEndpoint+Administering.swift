@@ -94,7 +94,7 @@ extension EmbeddedEndpoint {
         let resource = Self.title(queue: queue, vhost)
         let fetched: Result<[FetchedMessage], EndpointError> = try await ask(try await home(of: queue, vhost)) {
             node, reply in
-            guard let found = node.virtualHosts[vhost]?.queues[queue] else {
+            guard let found = node.virtualHosts[vhost]?.queuesByName[queue] else {
                 return reply(.failure(.notFound(resource)))
             }
             guard found.settings.exclusiveOwner == nil else {

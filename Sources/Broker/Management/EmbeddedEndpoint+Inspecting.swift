@@ -124,7 +124,7 @@ extension Node {
     fileprivate func bindings(_ scope: BindingScope) -> [BindingInfo]? {
         switch scope {
         case .toQueue(let id):
-            guard let host = virtualHosts[id.vhost], host.queues[id.name] != nil else { return nil }
+            guard let host = virtualHosts[id.vhost], host.queuesByName[id.name] != nil else { return nil }
             let implicit = BindingInfo(vhost: id.vhost, source: "", destination: id.name, routingKey: id.name)
             return [implicit]
                 + host.bindings(to: .queue(id.name)).map { info(of: $0.binding, from: $0.source, in: host) }
@@ -134,7 +134,7 @@ extension Node {
         case .fromExchange(let id):
             guard let host = virtualHosts[id.vhost], let exchange = host.exchanges[id.name] else { return nil }
             if id.name.isEmpty {
-                return host.queues.keys.sorted().map {
+                return host.queuesByName.keys.sorted().map {
                     BindingInfo(vhost: id.vhost, source: "", destination: $0, routingKey: $0)
                 }
             }

@@ -40,7 +40,7 @@ extension Node {
         var budget = Limits.sliceEntries
         for _ in 0..<Limits.requestsPerTick {
             guard budget > 0, let pending = requests.popFirst() else { return }
-            let classic = pending.request.queueName.flatMap { pending.virtualHost.queues[$0]?.classic }
+            let classic = pending.request.queueName.flatMap { pending.virtualHost.queuesByName[$0]?.classic }
             if let classic, !classic.catchUp(before: pending, budget: &budget) { continue }
             do throws(ProtocolException) {
                 if let outcome = try carryOut(pending.request, from: pending.origin, in: pending.virtualHost) {
@@ -180,7 +180,7 @@ extension Node {
     private func usableQueue(
         _ name: String, by origin: Origin, in host: VirtualHost
     ) throws(ProtocolException) -> Queue {
-        guard let queue = host.queues[name] else { throw .noQueue(name, host.name) }
+        guard let queue = host.queuesByName[name] else { throw .noQueue(name, host.name) }
         if let owner = queue.settings.exclusiveOwner, owner != origin.connection || !queue.isLocal {
             throw .locked(name, host.name)
         }
@@ -238,14 +238,14 @@ extension Node {
     ) throws(ProtocolException) -> Answer? {
         // The owner of an exclusive queue may have gone, and this node may not have applied the queue's deletion yet: the
         // metadata decides whether the name is free.
-        if let known = host.queues[name], !known.isLocal, passive || known.settings.exclusiveOwner == nil {
+        if let known = host.queuesByName[name], !known.isLocal, passive || known.settings.exclusiveOwner == nil {
             if passive { _ = try usableQueue(name, by: origin, in: host) } else { try checkEquivalent(known, settings) }
             // Only the queue's home or leader knows what is in it.
             return try known.carryOut(request, from: origin)
         }
         // A queue without an owner is deleted when its last dead letters have gone out. The declaration waits for that,
         // and then makes a new queue.
-        if let known = host.queues[name], hasNoOwner(known), let classic = known.classic {
+        if let known = host.queuesByName[name], hasNoOwner(known), let classic = known.classic {
             // Other nodes ask passively for their clients.
             if classic.deadLettering.deletion != nil, isRelayed(origin) { return .moved }
             if !passive, classic.mustWait(toCarryOut: request, from: origin) { return nil }
@@ -259,7 +259,7 @@ extension Node {
         _ request: Request, _ name: String, ifUnused: Bool, ifEmpty: Bool, from origin: Origin, in host: VirtualHost
     ) throws(ProtocolException) -> Answer? {
         // Deleting what does not exist succeeds (RabbitMQ, "Specification": queue.delete is idempotent).
-        guard host.queues[name] != nil else { return .removed(messages: 0) }
+        guard host.queuesByName[name] != nil else { return .removed(messages: 0) }
         let queue = try usableQueue(name, by: origin, in: host)
         // Only the home knows whether the queue is used or empty, so it decides. If the home is down, an unconditional
         // delete is proposed from here.

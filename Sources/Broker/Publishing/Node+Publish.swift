@@ -59,7 +59,6 @@ extension Node {
         var places: [UInt32: Int] = [:]
         var local = publish
         local.queues.removeAll { !$0.isLocal }
-        // order-free: an array
         for queue in publish.queues {
             switch queue.contents {
             case .classic: break
@@ -114,7 +113,6 @@ extension Node {
     private func enqueueWhereRoom(_ record: RecordPosition, of publish: Publish) {
         let taking = publish.queues.filter { !$0.refuses(publish.message) }
         publish.route.exchange.counters.publishOut &-= UInt64(publish.queues.count - taking.count)
-        // order-free: an array
         for queue in publish.queues where queue.limits.deadLettersRefused && queue.refuses(publish.message) {
             deadLetterRefused(record, by: queue)
         }

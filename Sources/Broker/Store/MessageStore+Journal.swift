@@ -20,7 +20,6 @@ extension MessageStore {
             target, wallExpiry: wallExpiry(expiry),
             names: hasOwnExpiries ? durable | PublishRecord.ownExpiries : durable, messageBytes: count)
         target += 16
-        // order-free: an array
         for queue in queues where queue.isDurable {
             MessageName(queue: queue.id, sequence: queue.classic?.lastSequence ?? 0).write(target)
             if hasOwnExpiries {

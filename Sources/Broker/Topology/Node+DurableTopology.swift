@@ -18,8 +18,8 @@ extension Node {
         case .deleteExchange(let name, let exchange, _):
             return host(name)?.exchanges[exchange]?.settings.isDurable == true
         case .declareQueue(let name, let queue, let settings):
-            return settings.isDurable && settings.exclusiveOwner == nil && host(name)?.queues[queue] == nil
-        case .deleteQueue(let name, let queue, _): return host(name)?.queues[queue]?.isDurable == true
+            return settings.isDurable && settings.exclusiveOwner == nil && host(name)?.queuesByName[queue] == nil
+        case .deleteQueue(let name, let queue, _): return host(name)?.queuesByName[queue]?.isDurable == true
         case .bind(let name, let exchange, let binding):
             return isDurable(binding, of: exchange, in: name) && host(name)?.exchanges[exchange]?.has(binding) == false
         case .unbind(let name, let exchange, let binding): return isDurable(binding, of: exchange, in: name)
@@ -45,7 +45,7 @@ extension Node {
                         .declareExchange(virtualHost: host.name, name: exchange.name, settings: exchange.settings)
                     ))
             }
-            for queue in host.queues.values.sorted(by: { $0.id < $1.id }) where queue.isDurable {
+            for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) where queue.isDurable {
                 changes.append(
                     (queue.id, .declareQueue(virtualHost: host.name, name: queue.name, settings: queue.settings)))
             }
@@ -61,7 +61,7 @@ extension Node {
 
     private func isDurable(_ destination: Destination, in host: VirtualHost) -> Bool {
         switch destination {
-        case .queue(let name): host.queues[name]?.isDurable == true
+        case .queue(let name): host.queuesByName[name]?.isDurable == true
         case .exchange(let name): host.exchanges[name]?.settings.isDurable == true
         }
     }

@@ -67,7 +67,7 @@ extension Node {
     /// Applies the policies of a vhost to all its objects: the first slice at once, the others one a tick.
     private func tellPolicies(in host: VirtualHost) {
         var exchanges = host.sortedExchanges[...]
-        var queues = host.queues.values.sorted { $0.id < $1.id }[...]
+        var queues = host.queuesByName.values.sorted { $0.id < $1.id }[...]
         func tellSome(_ node: Node) -> Bool {
             var budget = Limits.policyStepsPerSlice
             while budget > 0, let exchange = exchanges.popFirst() {

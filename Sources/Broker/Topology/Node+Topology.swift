@@ -48,12 +48,12 @@ extension Node {
             connection.fail(ProtocolException(.connectionForced, "vhost '\(host.name)' is deleted"))
             noteDirty(connection)
         }
-        var names = host.queues.keys.sorted()
+        var names = host.queuesByName.keys.sorted()
         later(
             .control { node in
                 for _ in 0..<Limits.listedPerSlice {
                     guard let name = names.popLast() else { return true }
-                    guard let queue = host.queues[name] else { continue }
+                    guard let queue = host.queuesByName[name] else { continue }
                     host.removeQueue(name)
                     _ = node.retire(queue)
                 }
@@ -135,7 +135,7 @@ extension Node {
     private func declareQueue(
         in host: VirtualHost, _ name: String, _ settings: QueueDefinition
     ) throws(ProtocolException) -> Answer {
-        if let known = host.queues[name] {
+        if let known = host.queuesByName[name] {
             try checkEquivalent(known, settings)
             known.classic?.touch()
             return .declared(queue: name, messages: known.stored?.readyCount ?? 0, consumers: known.consumers.count)
@@ -174,7 +174,7 @@ extension Node {
     private func deleteQueue(
         in host: VirtualHost, _ name: String, id: UInt64
     ) throws(ProtocolException) -> Answer {
-        guard let queue = host.queues[name], queue.id == id else { return .removed(messages: 0) }
+        guard let queue = host.queuesByName[name], queue.id == id else { return .removed(messages: 0) }
         host.removeQueue(name)
         topologyVersion += 1
         return .removed(messages: retire(queue))
@@ -185,7 +185,7 @@ extension Node {
     ) throws(ProtocolException) -> Answer {
         guard let source = host.exchanges[exchange] else { throw .noExchange(exchange, host.name) }
         switch binding.destination {
-        case .queue(let name): if host.queues[name] == nil { throw .noQueue(name, host.name) }
+        case .queue(let name): if host.queuesByName[name] == nil { throw .noQueue(name, host.name) }
         case .exchange(let name): if host.exchanges[name] == nil { throw .noExchange(name, host.name) }
         }
         if host.bind(source, binding) { topologyVersion += 1 }

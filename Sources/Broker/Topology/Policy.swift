@@ -32,7 +32,7 @@ enum PolicySubject: Hashable, Sendable {
     case exchange, classicQueue, quorumQueue
 
     /// Settings that exclude a policy for this kind.
-    private var foreign: Set<String> {
+    private var unsupported: Set<String> {
         switch self {
         case .exchange: []
         case .classicQueue:
@@ -56,7 +56,7 @@ enum PolicySubject: Hashable, Sendable {
         case .queues: if self == .exchange { return false }
         case .exchanges: if self != .exchange { return false }
         }
-        return !policy.definition.pairs.contains { foreign.contains($0.name) }
+        return !policy.definition.pairs.contains { unsupported.contains($0.name) }
     }
 }
 

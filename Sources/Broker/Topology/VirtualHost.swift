@@ -6,7 +6,7 @@ final class VirtualHost {
     /// Whether it holds the node's own queues, which no client can use.
     var isInternal: Bool { name.isEmpty }
     private(set) var exchanges = NameTable<Exchange>()
-    private(set) var queues = NameTable<Queue>()
+    private(set) var queuesByName = NameTable<Queue>()
     var policies = Policies()
 
     /// A virtual host with the exchanges that each one has (AMQP 0-9-1 §3.1.3).
@@ -27,10 +27,10 @@ final class VirtualHost {
     private var incoming: [Destination: [(source: Exchange, binding: Binding)]] = [:]
 
     func add(_ exchange: Exchange) { exchanges[exchange.name] = exchange }
-    func add(_ queue: Queue) { queues[queue.name] = queue }
+    func add(_ queue: Queue) { queuesByName[queue.name] = queue }
 
     /// Breaks the references between the vhost and its queues when the node ends.
-    func dissolve() { queues.removeAll() }
+    func dissolve() { queuesByName.removeAll() }
 
     // MARK: Bindings
 
@@ -56,7 +56,7 @@ final class VirtualHost {
 
     /// Removes a queue and the bindings to it.
     func removeQueue(_ name: String) {
-        queues[name] = nil
+        queuesByName[name] = nil
         for exchange in unbindAll(from: .queue(name)) { removeExchange(exchange) }
     }
 
@@ -127,7 +127,7 @@ final class VirtualHost {
                 ? defaultDestination(routingKey) : next.destinations(routingKey, headers: known)
             for destination in destinations {
                 switch destination {
-                case .queue(let name): reach(queues[name])
+                case .queue(let name): reach(queuesByName[name])
                 case .exchange(let name): reach(exchanges[name])
                 }
             }
@@ -139,7 +139,7 @@ final class VirtualHost {
     /// The default exchange leads to the queue that the routing key names.
     private func defaultDestination(_ routingKey: UnsafeRawBufferPointer) -> [Destination] {
         let name = String(decoding: routingKey, as: UTF8.self)
-        return queues[name] == nil ? [] : [.queue(name)]
+        return queuesByName[name] == nil ? [] : [.queue(name)]
     }
 
     /// Exchanges in the order of their names.

@@ -23,7 +23,6 @@ extension Channel {
         // The sending node has checked the transactions that it hands over.
         for publish in ending.publishes where publish.route.mayLeaveNode && !publish.route.isRelayed {
             guard let record = publish.message.record else { continue }
-            // order-free: an array
             for queue in publish.queues where !queue.isLocal {
                 slipBytes += OutboxSlip.letterBytes + OutboxSlip.queueBytes
                 guard queue.settings.isQuorum else { continue }

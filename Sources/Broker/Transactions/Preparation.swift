@@ -30,7 +30,6 @@ final class Preparation {
         self.end = end
         var places: [Holder: Int] = [:]
         var all: [(holder: Holder, sequences: [UInt64])] = []
-        // order-free: an array
         for (delivery, settlement) in settlements {
             guard let how = Self.lasting(settlement, of: delivery) else { continue }
             let id = delivery.queue.takeUnretainedValue().id

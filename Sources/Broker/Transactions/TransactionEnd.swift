@@ -155,7 +155,6 @@ final class TransactionEnd: CommitWaiter {
         phase = .durable
         inbox?.leave(in: node)
         for leader in heldBack { leader.letGo(self) }
-        // order-free: an array
         for post in posts { post.outbox.isDurable(upTo: post.number) }
         posts = []
         if !forwardSlice(in: node) { node.later(.endTransaction(self)) }
@@ -243,7 +242,6 @@ final class TransactionEnd: CommitWaiter {
         var moved: [Publish] = []
         for var publish in publishes.prefix(last.publishes) {
             // The mirrors may lack the message. If one of them took over now, it would be lost.
-            // order-free: an array
             for case let leader? in publish.queues.map(\.mirrorLeader)
             where !changedBefore.contains(where: { $0 === leader }) { changedBefore.append(leader) }
             publish.queues.removeAll { $0.isLocal }
@@ -345,7 +343,6 @@ final class TransactionEnd: CommitWaiter {
             if let record = publish.message.record { node.store.release(record) }
             return
         }
-        // order-free: an array
         for queue in present.queues {
             isAbout(to: queue)
             isAboutToFill(queue, bodyBytes: publish.message.bodyBytes)
@@ -441,7 +438,6 @@ final class TransactionEnd: CommitWaiter {
             let outbox = node.rollForward.outbox(for: .queue(part.queue), in: node)
             posts[post(to: outbox)].slip.settle(part.name, part.settlement)
         }
-        // order-free: an array
         for place in posts.indices {
             // Do not wait for messages that another node handed over and that go on from here: its next transactions
             // would wait too. That node is told that the commit is not complete.

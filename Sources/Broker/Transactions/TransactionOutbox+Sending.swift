@@ -8,7 +8,7 @@ extension TransactionOutbox {
     /// Sends the steps that the relay has room for. At the home they form one transaction of this node's.
     func send(to home: UInt32, from first: Int) {
         guard let (relay, channel) = way(to: home) else {
-            if isForNobody { return isTaken() }
+            if areTargetsDeleted { return isTaken() }
             stopWaiting(for: home)
             return node.rollForward.retryLater(in: node)
         }
@@ -68,7 +68,7 @@ extension TransactionOutbox {
     }
 
     /// Whether all target queues have been deleted: nothing need be sent.
-    private var isForNobody: Bool {
+    private var areTargetsDeleted: Bool {
         steps.allSatisfy { step in
             guard case .letter(let letter, _) = step else { return true }
             return letter.targets.allSatisfy { node.queue(id: $0) == nil }

@@ -255,7 +255,6 @@ final class TransactionOutbox: CommitWaiter {
     private func noteUncertain() {
         for case .letter(let letter, let transaction) in steps
         where letter.targets.contains(where: { node.queue(id: $0)?.mirroring != nil }) {
-            // order-free: an array
             for posted in waiting where posted.transaction == transaction { posted.end.noteIncomplete() }
         }
     }

@@ -272,7 +272,7 @@ final class TestCluster {
                     "binding \(exchange.name) \($0.destination) \(String(decoding: $0.routingKey, as: UTF8.self))"
                 }.sorted()
             }
-            for queue in host.queues.values.sorted(by: { $0.id < $1.id }) {
+            for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) {
                 lines.append("queue \(queue.id) \(queue.name) \(queue.settings)")
                 lines.append("policy of \(queue.name) \(try node(number).effectivePolicy(of: queue)?.name ?? "none")")
             }

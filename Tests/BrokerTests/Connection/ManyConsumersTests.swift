@@ -41,7 +41,7 @@ import Testing
     }
 
     private func queue(_ name: String, of node: Node) throws -> Queue {
-        try #require(node.virtualHosts["/"]?.queues[name])
+        try #require(node.virtualHosts["/"]?.queuesByName[name])
     }
 
     @Test("the end of a channel with 20,000 consumers takes slices, and its messages go to who is left")

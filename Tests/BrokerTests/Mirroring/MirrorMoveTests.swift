@@ -67,7 +67,7 @@ struct MirrorMoveTests {
         let (node, client) = try (cluster.node(far), cluster.client(far))
         cluster.delay(old, to: far, 300)
         client.send(QueueDelete(queue: "m"), 1)
-        #expect(cluster.run { node.virtualHosts["/"]?.queues["m"] == nil })
+        #expect(cluster.run { node.virtualHosts["/"]?.queuesByName["m"] == nil })
         #expect(client.names.isEmpty)
         cluster.crash(old)
         #expect(cluster.run { client.names == ["queue.delete-ok"] })

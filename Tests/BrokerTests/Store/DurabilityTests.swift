@@ -30,7 +30,7 @@ struct DurabilityTests {
         let (again, found) = try disk.afterCrash().start()
         let host = try #require(again.virtualHosts["/"])
         #expect((host.exchanges["e"] != nil) == exchange)
-        #expect((host.queues["q"] != nil) == rest.queue)
+        #expect((host.queuesByName["q"] != nil) == rest.queue)
         #expect((host.exchanges["e"]?.bindingCount == 1) == (exchange && rest.queue))
         #expect(found.messages == (rest.queue && rest.message ? 1 : 0))
         guard rest.queue else { return }
@@ -91,11 +91,11 @@ struct DurabilityTests {
         let settings = QueueDefinition(isDurable: true, arguments: ["x": deep])
         node.request(.declareQueue(name: "deep", settings: settings, passive: false), in: "/") { _ in }
         client.settle(disk)
-        #expect(node.virtualHosts["/"]?.queues["deep"] != nil)
+        #expect(node.virtualHosts["/"]?.queuesByName["deep"] != nil)
         let error = #expect(throws: StorageError.self) { try disk.afterCrash().start() }
         #expect(error?.description.hasPrefix("1 of the journal's declarations cannot be read") == true)
         let (again, found) = try disk.afterCrash().start(salvages: true)
-        #expect(again.virtualHosts["/"]?.queues.keys.sorted() == ["kept"] && found.unreadable == 1)
+        #expect(again.virtualHosts["/"]?.queuesByName.keys.sorted() == ["kept"] && found.unreadable == 1)
     }
 
     @Test("a declaration is answered once it survives")
@@ -243,7 +243,7 @@ struct DurabilityTests {
         second.send(QueueDeclare(queue: "other", durable: true), 1)
         second.settle(disk2)
         let (third, _) = try disk2.afterCrash().start()
-        let ids = third.virtualHosts["/"]?.queues.values.map(\.id) ?? []
+        let ids = third.virtualHosts["/"]?.queuesByName.values.map(\.id) ?? []
         #expect(Set(ids).count == 2)
         #expect(try self.client(third).drain("q", 1) == ["newer"])
     }
@@ -290,7 +290,7 @@ struct DurabilityTests {
         #expect(found.messages == 21)
         let later = try self.client(again)
         later.tick(at: again.now.nanoseconds + 10_500_000_000)
-        let counts = (1...20).map { again.virtualHosts["/"]?.queues["q\($0)"]?.readyCount ?? 0 }
+        let counts = (1...20).map { again.virtualHosts["/"]?.queuesByName["q\($0)"]?.readyCount ?? 0 }
         #expect(counts == (1...20).map { $0 > 10 ? 1 : 0 })
     }
 
@@ -422,7 +422,7 @@ struct DurabilityTests {
         }
         let (third, again) = try damaged.afterCrash().start()
         #expect(again.damage.isEmpty && again.messages == found.messages + 5)
-        #expect(third.virtualHosts["/"]?.queues["q"]?.readyCount == found.messages + 5)
+        #expect(third.virtualHosts["/"]?.queuesByName["q"]?.readyCount == found.messages + 5)
     }
 
     @Test("before the disk is full publishers are told and not read; with room they go on and nothing was lost")
@@ -447,7 +447,7 @@ struct DurabilityTests {
             return
         }
         #expect(blocked.reason == "low on disk")
-        #expect(node.virtualHosts["/"]?.queues["q"]?.readyCount == 0)
+        #expect(node.virtualHosts["/"]?.queuesByName["q"]?.readyCount == 0)
         disk.freeBytes = 1 << 40
         pass(seconds: 2)
         client.tick()

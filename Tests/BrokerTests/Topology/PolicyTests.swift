@@ -37,7 +37,7 @@ struct PolicyTests {
     }
 
     private func queue(_ name: String) throws -> Queue {
-        try #require(node.virtualHosts["/"]?.queues[name])
+        try #require(node.virtualHosts["/"]?.queuesByName[name])
     }
 
     @Test("of the policies that match the one of the highest priority counts, and of equal ones the first by name")
@@ -98,11 +98,11 @@ struct PolicyTests {
         client.tick(at: start + 6_000_000_000)
         #expect(try queue("q").limits.expires == 5_000)
         client.tick(at: start + 7_000_000_000)
-        #expect(node.virtualHosts["/"]?.queues.keys.sorted() == ["kept", "own"])
+        #expect(node.virtualHosts["/"]?.queuesByName.keys.sorted() == ["kept", "own"])
         client.tick(at: start + 61_000_000_000)
-        #expect(node.virtualHosts["/"]?.queues.keys.sorted() == ["kept", "own"])
+        #expect(node.virtualHosts["/"]?.queuesByName.keys.sorted() == ["kept", "own"])
         client.tick(at: start + 62_000_000_000)
-        #expect(node.virtualHosts["/"]?.queues.keys.sorted() == ["kept"])
+        #expect(node.virtualHosts["/"]?.queuesByName.keys.sorted() == ["kept"])
     }
 
     @Test("an exchange's policy names its alternate exchange, and an argument goes before it")
@@ -190,7 +190,7 @@ struct PolicyTests {
         #expect(host.policies.sorted.map(\.name) == ["kept", "replaced"])
         #expect(host.policies["replaced"] == wide)
         for name in ["before", "afterwards, me"] {
-            let queue = try #require(host.queues[name])
+            let queue = try #require(host.queuesByName[name])
             #expect(again.effectivePolicy(of: queue) == wide && queue.limits.maxLength == 5)
         }
     }

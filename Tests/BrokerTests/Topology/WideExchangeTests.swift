@@ -37,7 +37,7 @@ struct WideExchangeTests {
         for _ in 0..<100 { client.publish([1], to: "rejected", 1) }
         client.send(BasicConsume(queue: "rejected"), 1)
         client.tick()
-        let target = try #require(client.node.virtualHosts["/"]?.queues["q0"])
+        let target = try #require(client.node.virtualHosts["/"]?.queuesByName["q0"])
         client.send(BasicNack(deliveryTag: 0, multiple: true, requeue: false), 1)
         #expect((1...50).contains(target.readyCount))
         client.tick()
@@ -68,7 +68,7 @@ struct WideExchangeTests {
     func deletedQueue() throws {
         let client = try client(queues: 100)
         for key in 0..<50 { client.publish("m", to: "amq.fanout", key: "\(key)", persistent: false, 1) }
-        let queue = Glimpse(client.node.virtualHosts["/"]?.queues["q0"])
+        let queue = Glimpse(client.node.virtualHosts["/"]?.queuesByName["q0"])
         client.send(QueueDelete(queue: "q0"), 1)
         client.tick()
         client.publish("m", to: "amq.fanout", key: "0", persistent: false, 1)

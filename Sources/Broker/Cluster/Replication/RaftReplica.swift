@@ -233,7 +233,6 @@ final class RaftReplica {
         defer { isCarryingOut = false }
         swap(&output, &spare)
         for write in spare.writes { journal(write, spare.entries(of: write)) }
-        // order-free: an array
         for message in spare.messages { node.cluster?.send(message) }
         for request in spare.snapshotReads { supply(request) }
         for piece in spare.snapshotPieces { take(piece) }

@@ -67,7 +67,6 @@ public final class TimelineRecorder {
     /// A publish in confirm mode has gone to queues.
     func published(to queues: [Queue], _ outcome: PublishOutcome, in node: Node) {
         guard outcome != .refused else { return }
-        // order-free: an array
         for queue in queues {
             guard let place = watches.firstIndex(where: { $0.number == queue.id }) else { continue }
             guard outcome == .mustBeDurable else {
@@ -166,7 +165,7 @@ public final class TimelineRecorder {
         var kept: [Watch] = []
         for id in ids.prefix(ClusterTimeline.watchedMax) {
             var watch = watches.first { $0.id == id } ?? Watch(id: id)
-            watch.number = node?.virtualHosts[id.vhost]?.queues[id.name]?.id
+            watch.number = node?.virtualHosts[id.vhost]?.queuesByName[id.name]?.id
             watch.leader = watch.number.flatMap { node?.quorum.member($0)?.leader }.flatMap { node?.nodeName($0) }
             kept.append(watch)
         }

@@ -160,7 +160,6 @@ extension Node {
         if isAwaited { store.memory.retain(fresh) }
         let publish = letter.publish(fresh, bodyBytes: shape.bodyBytes)
         if let committing {
-            // order-free: an array
             for queue in letter.queues { committing.isAboutToFill(queue, bodyBytes: shape.bodyBytes) }
         }
         deadLetters.depth += 1

@@ -106,7 +106,7 @@ extension Node {
         var counts: [UInt32: Int] = [:]
         for host in sortedVirtualHosts {
             // order-free: a sum
-            for queue in host.queues.values {
+            for queue in host.queuesByName.values {
                 for member in queue.settings.members { counts[member, default: 0] += 1 }
             }
         }

@@ -12,7 +12,6 @@ extension QuorumMember {
             guard isHere || node.replicas.upNodes.contains(origin.node),
                 let now = isHere ? node.incarnation : node.replicas.incarnation(of: origin.node)
             else { continue }
-            // order-free: an array
             for prepared in origin.prepared where prepared.incarnation < now {
                 tell(origin.node, now) {
                     $0.inDoubt(PreparedName(incarnation: prepared.incarnation, number: prepared.id))

@@ -42,7 +42,7 @@ final class QuorumMember: ReplicatedMachine {
     var askAgainAt: UInt64?
     /// Dead letters on their way.
     var deadLettering = DeadLettering()
-    /// How long nobody has used the queue.
+    /// How long the queue has been unused.
     var lease: QuorumLease
     /// Entries that could not be read, because another version wrote them.
     private(set) var unreadable = 0

@@ -50,7 +50,7 @@ extension QuorumQueue {
         return nil
     }
 
-    /// The channel that asks, if it is still open. Nothing may start for a closed channel, because nobody would end it.
+    /// The channel that asks, if it is still open. Nothing may start for a closed channel, because it would never end.
     private func openChannel(_ reference: ChannelReference) -> Channel? {
         node.channel(reference).flatMap { $0.phase == .open ? $0 : nil }
     }
@@ -89,7 +89,7 @@ extension QuorumQueue {
         return nil
     }
 
-    var isAnybodyBehind: Bool {
+    var hasConsumerBehind: Bool {
         // order-free: whether there is any
         subscriptions.values.contains { $0.mustResume }
     }

@@ -179,13 +179,13 @@ final class QuorumQueue {
 
     /// Sends all commands again that are not known to be applied.
     private func sendAgain() {
-        let isAnybodyBehind = isAnybodyBehind
-        guard !sent.isEmpty || isAnybodyBehind else { return }
+        let hasConsumerBehind = hasConsumerBehind
+        guard !sent.isEmpty || hasConsumerBehind else { return }
         target.askAgain(member?.leader, or: candidates)
         retryLater()
         guard let node = target.node else { return }
         for batch in target.isKnown ? sent[...] : sent.prefix(1) { hand(batch.bytes, to: node) }
-        guard isAnybodyBehind else { return }
+        guard hasConsumerBehind else { return }
         for (_, subscription) in subscriptions.sorted(by: { $0.key < $1.key }) where subscription.mustResume {
             resume(subscription)
         }
@@ -247,7 +247,7 @@ final class QuorumQueue {
     /// A node cannot be reached any more.
     func peerDown(_ peer: UInt32) {
         if target.node == peer { target.leads(nil) }
-        // Without a member here nobody names the next leader, and the lost node may have led unnoticed.
+        // Without a member here no event names the next leader, and the lost node may have led unnoticed.
         if member == nil { beginAgain() }
     }
 

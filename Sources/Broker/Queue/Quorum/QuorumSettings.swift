@@ -26,7 +26,7 @@ struct QuorumSettings {
         groupSize, deliveryLimit, deadLetterStrategy, "x-max-in-memory-length", "x-max-in-memory-bytes",
     ]
     /// Arguments that quorum queues do not have.
-    static let foreign = ["x-max-priority", "x-queue-mode", "x-queue-master-locator"]
+    static let unsupported = ["x-max-priority", "x-queue-mode", "x-queue-master-locator"]
 
     init(_ definition: QueueDefinition, _ limits: QueueLimits, deadLetters: DeadLetterTarget?) {
         members = definition.members.isEmpty ? [1] : definition.members
@@ -69,7 +69,7 @@ struct QuorumSettings {
             default: throw invalid(deadLetterStrategy, "invalid_dlx_strategy")
             }
         }
-        for name in foreign where arguments[name] != nil {
+        for name in unsupported where arguments[name] != nil {
             throw wrongType(name, queue, virtualHost, "rabbit_quorum_queue")
         }
     }

@@ -60,7 +60,6 @@ final class RelayedQueue {
             return
         }
         let inner = relay.channel(for: channel)
-        // order-free: an array
         for queue in queues { relay.needs(queue) }
         // A channel in confirm mode stays in it, so that each of its publishes has a number.
         if let number {
@@ -72,7 +71,6 @@ final class RelayedQueue {
         }
         node.store.memory.retain(record)
         relay.outbox.append(
-            // order-free: an array
             record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: inner.number)
         relay.noteSending()
         relay.noteUse(of: inner)
@@ -82,10 +80,8 @@ final class RelayedQueue {
     private func publish(_ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue]) {
         guard let relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: home) else { return }
         let inner = relay.channelForPublishing()
-        // order-free: an array
         for queue in queues { relay.needs(queue) }
         node.store.memory.retain(record)
-        // order-free: an array
         relay.outbox.append(record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: inner.number)
         relay.noteSending()
     }

@@ -164,7 +164,6 @@ final class Relays {
                 attachLater(to: queue, after: index)
                 continue
             }
-            // order-free: an array
             for consumer in queue.activeConsumers where !consumer.channel.connection.isRelay {
                 relayed.attach(consumer)
             }

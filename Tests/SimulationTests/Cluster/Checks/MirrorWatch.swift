@@ -37,7 +37,7 @@ final class MirrorWatch {
         let isOne = node.topologyIndex == index + 1
         index = node.topologyIndex
         for queue in ClusterTopology.stable where queue.isMirrored {
-            guard let now = host.queues[queue.name]?.mirroring else { continue }
+            guard let now = host.queuesByName[queue.name]?.mirroring else { continue }
             let before = known.updateValue(now, forKey: queue.name)
             guard let before, before.epoch != now.epoch else { continue }
             if now.epoch == before.epoch + 1, before.inSync.contains(now.leader) {

@@ -24,7 +24,7 @@ extension ClusterWorld {
     /// Checks that all nodes agree on the leaders, and that mirrors in sync hold what their leader holds.
     func checkMirrors() throws(ClusterFailure) {
         for known in ClusterTopology.stable where known.isMirrored {
-            let queues = nodes.compactMap { $0.node?.virtualHosts["/"]?.queues[known.name] }
+            let queues = nodes.compactMap { $0.node?.virtualHosts["/"]?.queuesByName[known.name] }
             guard let mirroring = queues.first?.mirroring, queues.allSatisfy({ $0.mirroring == mirroring }) else {
                 throw ended("the nodes do not agree on who holds '\(known.name)'")
             }

@@ -87,7 +87,6 @@ extension Node {
 
     /// The leaders of mirrored queues whose mirrors must have a publish before it is confirmed.
     func mirrorsAwaited(_ queues: [Queue]) -> [MirrorLeader] {
-        // order-free: an array
         queues.compactMap { $0.mirrorLeader?.mustWait == true ? $0.mirrorLeader : nil }
     }
 }

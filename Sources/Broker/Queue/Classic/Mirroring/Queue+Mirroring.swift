@@ -92,7 +92,6 @@ extension Queue {
         moveContents(to: leader)
         // Consumers of other nodes' clients are cancelled, and their nodes take them to the new leader. Consumers of
         // this node's clients are taken there below.
-        // order-free: an array
         for consumer in activeConsumers where consumer.channel.connection.isRelay {
             consumer.channel.queueDeleted(under: consumer)
             node.noteDirty(consumer.channel.connection)
@@ -111,7 +110,6 @@ extension Queue {
         copy.reading.checkedUpTo = 0
         node.recordPromotion(of: self, wasInSync: old?.isInSync(node.number) ?? false, requeued: requeued)
         beginMirroring()
-        // order-free: an array
         for consumer in activeConsumers {
             consumer.channel.detach(consumer, exceptFrom: nil)
             resume(consumer)
@@ -162,7 +160,6 @@ extension Queue {
     /// Takes the consumers of this node's clients to the current leader, and the requests that wait for it.
     func reattachConsumers() {
         guard let relayed else { return }
-        // order-free: an array
         for consumer in activeConsumers where !consumer.channel.connection.isRelay {
             consumer.channel.detach(consumer, exceptFrom: relayed.home)
             if keeps(consumer) {

@@ -76,7 +76,6 @@ struct QuorumMachine: ~Copyable {
     var residentBytes: Int {
         var bytes = ready.residentBytes + returned.residentBytes + deadLetters.residentBytes + batches.heldBytes
         for origin in origins {
-            // order-free: an array
             for consumer in origin.consumers + origin.prepared { bytes += consumer.held.residentBytes }
         }
         return bytes

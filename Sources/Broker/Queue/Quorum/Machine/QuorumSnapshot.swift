@@ -86,7 +86,6 @@ extension QuorumMachine {
         // order-free: an array
         for consumer in origin.consumers { append(consumer, to: &bytes, &holders) }
         bytes.appendNumber(UInt32(origin.prepared.count))
-        // order-free: an array
         for prepared in origin.prepared {
             bytes.appendNumber(prepared.incarnation)
             append(prepared, to: &bytes, &holders)
