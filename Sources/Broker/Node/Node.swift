@@ -81,7 +81,6 @@ public final class Node {
     var timers = Heap<Timer>()
     /// With more timers than this, those that are no longer needed are dropped.
     var timerLimit = Limits.timersMax
-    @exclusivity(unchecked) var awaitingDurability = Deque<DurabilityWaiter>()
     var readingPaused: [Connection] = []
     private(set) var isTicking = false
     var isWatchingDeliveryAcks = false
