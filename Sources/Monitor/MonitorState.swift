@@ -62,8 +62,6 @@ public struct MonitorState: Sendable {
     public var recording = FailoverRecording()
     /// The probe that measures confirms; nil if none was started.
     public var probe: ProbeState?
-    /// The optional features of the endpoint.
-    public var abilities = EndpointAbilities()
     /// Past samples for charts.
     public var history = History()
 
@@ -84,6 +82,12 @@ public struct MonitorState: Sendable {
         policies.value = nil
         everyQueue.value = nil
     }
+
+    /// Whether faults can be injected into the endpoint's nodes and links.
+    public var injectsFaults: Bool { capabilities?.injectsFaults == true }
+
+    /// Whether the endpoint records a timeline of its cluster itself.
+    public var recordsTimeline: Bool { capabilities?.recordsTimeline == true }
 
     /// Which part of the queues is loaded: the console can sort and filter only that part.
     public var queueScope: ListScope? {

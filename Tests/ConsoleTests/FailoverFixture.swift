@@ -90,7 +90,6 @@ enum FailoverFixture {
             { monitor in
                 monitor.endpoint = "demo@local"
                 monitor.endpoints = ["demo@local"]
-                monitor.abilities = .init(injectsFaults: true, recordsTimeline: true, inspectsReplicas: true)
                 monitor.nodes.value = nodes.map { name in
                     var node = Fixture.nodes[0]
                     node.name = name

@@ -10,15 +10,14 @@ private let embedded: EndpointCapabilities = {
     capabilities.recordsTimeline = true
     return capabilities
 }()
-private let all = EndpointAbilities(injectsFaults: true, recordsTimeline: true, inspectsReplicas: true)
 private let queue = QueueID(vhost: "/", name: "orders")
 
 /// A poller that knows its endpoint's capabilities; all its requests were answered at time 0.
 private func poller(
-    _ capabilities: EndpointCapabilities, _ abilities: EndpointAbilities, visible: Set<Resource.Kind>,
+    _ capabilities: EndpointCapabilities, visible: Set<Resource.Kind>,
     watching: [QueueID] = [queue]
 ) -> Poller {
-    var poller = Poller(endpoints: 1, visible: visible, abilities: [abilities])
+    var poller = Poller(endpoints: 1, visible: visible)
     let open = poller.start(at: .zero).fetches
     answer(&poller, open.flatMap { poller.finish($0.id, .capabilities(capabilities), at: .zero) }, at: .zero)
     answer(&poller, poller.watch(watching, at: .zero), at: .zero)
@@ -40,10 +39,10 @@ private func answer(_ poller: inout Poller, _ actions: [Poller.Action], at now: 
 
 @Test("the timeline of the embedded engine is asked for four times a second while it is shown, once while it is not")
 func timelinePace() {
-    var shown = poller(embedded, all, visible: [.overview, .timeline])
+    var shown = poller(embedded, visible: [.overview, .timeline])
     #expect(answer(&shown, shown.wake(at: .milliseconds(249)), at: .milliseconds(249)).isEmpty)
     #expect(answer(&shown, shown.wake(at: .milliseconds(250)), at: .milliseconds(250)) == [.timeline])
-    var hidden = poller(embedded, all, visible: [.overview])
+    var hidden = poller(embedded, visible: [.overview])
     #expect(answer(&hidden, hidden.wake(at: .milliseconds(999)), at: .milliseconds(999)).isEmpty)
     #expect(answer(&hidden, hidden.wake(at: .seconds(1)), at: .seconds(1)).contains(.timeline))
 }
@@ -52,9 +51,9 @@ func timelinePace() {
 func remoteTimelinePace() {
     var remote = EndpointCapabilities(product: .warren, version: "1", injectsFaults: true, recordsTimeline: true)
     remote.statisticsInterval = .zero
-    let shown = poller(remote, all, visible: [.overview, .timeline])
+    let shown = poller(remote, visible: [.overview, .timeline])
     #expect(shown.effectiveInterval(.timeline) == .seconds(1))
-    var hidden = poller(remote, all, visible: [.overview])
+    var hidden = poller(remote, visible: [.overview])
     #expect(!answer(&hidden, hidden.wake(at: .seconds(3)), at: .seconds(3)).contains(.timeline))
     var asked = hidden.wake(at: .seconds(4)).fetches
     while let request = asked.first, request.resource.kind != .timeline {
@@ -66,22 +65,25 @@ func remoteTimelinePace() {
 @Test("an endpoint that records nothing is asked who leads the watched queues, while that is shown")
 func leadershipPace() {
     let rabbit = EndpointCapabilities(product: .rabbitMQ, version: "3.13.0")
-    var shown = poller(rabbit, EndpointAbilities(inspectsReplicas: true), visible: [.overview, .timeline, .leadership])
+    var shown = poller(rabbit, visible: [.overview, .timeline, .leadership])
     #expect(answer(&shown, shown.wake(at: .seconds(1)), at: .seconds(1)) == [.leadership])
-    var nobody = poller(rabbit, EndpointAbilities(), visible: [.overview, .leadership], watching: [])
+    var nobody = poller(rabbit, visible: [.overview, .leadership], watching: [])
     #expect(!answer(&nobody, nobody.wake(at: .seconds(1)), at: .seconds(1)).contains(.leadership))
 }
 
-@Test("an endpoint's type and the broker behind it must both be able")
-func abilities() {
-    #expect(poller(embedded, all, visible: []).ability == all)
-    #expect(poller(.embedded(version: "1"), all, visible: []).ability == .init(inspectsReplicas: true))
-    #expect(poller(embedded, EndpointAbilities(), visible: []).ability == EndpointAbilities())
+@Test("faults and the timeline are requested only from an endpoint that has them")
+func optionalResources() {
+    func asked(_ capabilities: EndpointCapabilities) -> Set<Resource.Kind> {
+        var poller = poller(capabilities, visible: [.faults, .timeline])
+        return Set(answer(&poller, poller.refresh(at: .zero), at: .zero))
+    }
+    #expect(asked(embedded).isSuperset(of: [.faults, .timeline]))
+    #expect(asked(.embedded(version: "1")).isDisjoint(with: [.faults, .timeline]))
 }
 
 @Test("other queues to watch are asked for at once")
 func watching() {
-    var poller = poller(embedded, all, visible: [.overview, .timeline])
+    var poller = poller(embedded, visible: [.overview, .timeline])
     let other = [QueueID(vhost: "/", name: "mail")]
     #expect(poller.watch(other, at: .milliseconds(10)).fetches.map(\.resource) == [.timeline(other)])
     #expect(poller.watch(other, at: .milliseconds(20)).isEmpty)
@@ -89,7 +91,7 @@ func watching() {
 
 @Test("an answer that is dropped, for other queues are watched by then, leaves no hole: its time is asked for again")
 func droppedAnswer() throws {
-    var poller = poller(embedded, all, visible: [.overview, .timeline])
+    var poller = poller(embedded, visible: [.overview, .timeline])
     let kept = try #require(poller.wake(at: .seconds(1)).fetches.first { $0.resource.kind == .timeline })
     _ = poller.finish(kept.id, .reply, at: .seconds(2))
     let dropped = try #require(poller.wake(at: .seconds(5)).fetches.first { $0.resource.kind == .timeline })

@@ -50,7 +50,6 @@ func secondNode() {
     let impact = impact(.node("b", .crash), nodes: down)
     #expect(impact.stopsCluster)
     #expect(impact.losesMajority.map(\.name) == ["followed", "led", "mirrored", "pair", "unsynced"])
-    #expect(impact.stoppedAlready.map(\.name) == ["elsewhere"])
     #expect(impact.unavailable.map(\.name) == ["alone"])
 }
 

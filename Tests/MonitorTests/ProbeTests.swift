@@ -9,8 +9,7 @@ private let canary = QueueID(vhost: "/", name: "warren.canary.x")
 /// A monitor that knows the capabilities of its broker, which has no timeline recorder.
 private func core() -> MonitorCore {
     var core = MonitorCore(
-        addresses: ["mq"], interval: .seconds(1), visible: [.overview, .leadership], queues: QueuePageRequest(),
-        abilities: [EndpointAbilities(inspectsReplicas: true)])
+        addresses: ["mq"], interval: .seconds(1), visible: [.overview, .leadership], queues: QueuePageRequest())
     _ = core.apply(.started, at: .zero)
     _ = core.apply(
         .finished(0, .success(.capabilities(EndpointCapabilities(product: .rabbitMQ, version: "3.13.0")))), at: .zero)

@@ -87,7 +87,7 @@ struct ChartTests {
     func dialog() {
         var frame = Frame(Size(columns: 14, rows: 5), style: .plain)
         let inside = DialogBox(title: "Purge payments").draw(
-            into: &frame, centeredIn: Rect(frame.size), content: Size(columns: 8, rows: 1))
+            into: &frame, area: Rect(column: 1, row: 1, columns: 12, rows: 3))
         #expect(inside == Rect(column: 3, row: 2, columns: 8, rows: 1))
         #expect(frame.text == "\n ┌ Purg…nts ┐\n │          │\n └──────────┘\n\n")
     }

@@ -34,8 +34,7 @@ struct TextFieldTests {
     func paste() {
         var field = TextField(text: "[]")
         field.handle(.left)
-        let isTaken = field.handle(InputEvent.paste("a\nb\r\u{1B}[Ac\t"))
-        #expect(isTaken)
+        field.insert("a\nb\r\u{1B}[Ac\t")
         #expect(field.text == "[ab[Ac]")
         #expect(field.cursor == 6)
     }
@@ -47,12 +46,10 @@ struct TextFieldTests {
             let isTaken = field.handle(key)
             #expect(!isTaken)
         }
-        let isTaken = field.handle(InputEvent.resize(Size(columns: 1, rows: 1)))
-        #expect(!isTaken)
         #expect(field.text == "a")
     }
 
-    @Test("the drawn field follows the cursor, and a masked one shows no letter")
+    @Test("the drawn field follows the cursor")
     func drawing() {
         var frame = Frame(Size(columns: 8, rows: 1))
         var field = TextField(text: "abcdefgh")
@@ -60,9 +57,8 @@ struct TextFieldTests {
         #expect(frame.line(0) == "  efgh")
         #expect(frame.cursor == Frame.Cursor(column: 6, row: 0))
         field.handle(.home)
-        field.isMasked = true
         field.draw(into: &frame, column: 2, row: 0, width: 5)
-        #expect(frame.line(0) == "  •••••")
+        #expect(frame.line(0) == "  abcde")
         #expect(frame.cursor == Frame.Cursor(column: 2, row: 0))
         for width in -1...3 { field.draw(into: &frame, column: Int.max, row: Int.min, width: width) }
     }

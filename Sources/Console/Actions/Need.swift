@@ -80,7 +80,7 @@ extension ConsoleState {
         let title = endpoint.productTitle
         switch need {
         case .faults:
-            return monitor.abilities.injectsFaults
+            return monitor.injectsFaults
                 ? nil : "only Warren's own cluster can be hurt on purpose (warren demo, or serve with --faults)"
         case .policies: return endpoint.hasPolicies ? nil : "\(title) has no policies"
         case .memberChanges:
@@ -95,7 +95,7 @@ extension ConsoleState {
                 : "\(title) has no quorum queues"
         case .leaderSpreading: return endpoint.spreadsLeaders ? nil : "\(title) has no quorum queues"
         case .probe:
-            if monitor.abilities.recordsTimeline {
+            if monitor.recordsTimeline {
                 return "the confirms of every watched queue are recorded here already"
             }
             return settings.canary == nil ? "no AMQP address is known; name one with --amqp" : nil

@@ -77,8 +77,8 @@ extension MonitorState {
             && (!kinds.contains(.channels) || isThere(channels))
             && (!kinds.contains(.policies) || capabilities?.hasPolicies != true || isThere(policies))
             && (!kinds.contains(.everyQueue) || isThere(everyQueue))
-            && (!kinds.contains(.faults) || !abilities.injectsFaults || isThere(faults))
-            && (!kinds.contains(.timeline) || !abilities.recordsTimeline || hasWholeTimeline)
-            && (!kinds.contains(.timeline) || abilities.recordsTimeline || hasLeadership)
+            && (!kinds.contains(.faults) || !injectsFaults || isThere(faults))
+            && (!kinds.contains(.timeline) || !recordsTimeline || hasWholeTimeline)
+            && (!kinds.contains(.timeline) || recordsTimeline || hasLeadership)
     }
 }

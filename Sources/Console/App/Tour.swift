@@ -58,7 +58,7 @@ enum Tour: Int, CaseIterable, Sendable {
 extension ConsoleState {
     /// Whether the cluster can lose a node.
     fileprivate var hasClusterToHurt: Bool {
-        monitor.abilities.injectsFaults && monitor.clusterNodes.count > 1
+        monitor.injectsFaults && monitor.clusterNodes.count > 1
     }
 
     /// A node that is down or paused. A node that is unreachable for a moment does not concern the tour.

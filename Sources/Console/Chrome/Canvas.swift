@@ -11,9 +11,6 @@ struct Canvas {
         frame = Frame(size, style: theme.style(.text))
     }
 
-    /// Shows the terminal's cursor at a place.
-    mutating func showCursor(column: Int, row: Int) { frame.cursor = Frame.Cursor(column: column, row: row) }
-
     /// Writes a text; returns the columns it takes.
     @discardableResult
     mutating func put(

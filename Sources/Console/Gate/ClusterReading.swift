@@ -18,11 +18,11 @@ struct ClusterReading: Hashable, Sendable {
         _ endpoint: any Inspecting, for fault: Fault? = nil
     ) async throws(EndpointError) -> ClusterReading {
         var monitor = MonitorState(endpoints: [endpoint.address])
+        monitor.capabilities = try await endpoint.capabilities()
         monitor.nodes.value = try await endpoint.nodes()
         // A remote endpoint can request faults, but only the capabilities tell whether its broker supports them.
-        if try await endpoint.capabilities().injectsFaults, let endpoint = endpoint as? any FaultInjecting {
+        if monitor.injectsFaults, let endpoint = endpoint as? any FaultInjecting {
             monitor.faults.value = try await endpoint.faults()
-            monitor.abilities.injectsFaults = true
         }
         let page = try await endpoint.queues(QueuePageRequest(pageSize: queueLimit))
         let reading = ClusterReading(

@@ -20,7 +20,7 @@ extension MonitorState {
     /// All nodes by name. The state from an injected fault takes precedence over the state in the node list.
     public var clusterNodes: [ClusterNode] {
         let listed = nodes.value ?? []
-        let faults = abilities.injectsFaults ? faults.value?.nodes ?? [] : []
+        let faults = injectsFaults ? faults.value?.nodes ?? [] : []
         let names = Set(listed.map(\.name)).union(faults.map(\.name)).sorted()
         return names.map { name in
             let node = listed.first { $0.name == name }

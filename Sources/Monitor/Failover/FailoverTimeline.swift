@@ -79,11 +79,6 @@ public struct FailoverTimeline: Hashable, Sendable {
     /// Whether every watched queue confirms again.
     public var hasRecovered: Bool { queues.allSatisfy(\.outage.isOver) }
 
-    /// The longest outage that is over, milliseconds.
-    public var longestOutage: Double? {
-        queues.compactMap { if case .ended(let from, let to) = $0.outage { to - from } else { nil } }.max()
-    }
-
     /// Creates a timeline of `width` cells. `loss`: the loss to show, by default the newest. `isLive`: shows the last
     /// seconds instead. `focus`: the queue that the lanes show, by default the replicated queue watched longest.
     /// `shift`: moves the window later, or earlier if negative, milliseconds.

@@ -8,8 +8,6 @@ public struct FaultImpact: Hashable, Sendable {
     public var losesMajority: [QueueID] = []
     /// Queues without replicas whose node stops serving clients.
     public var unavailable: [QueueID] = []
-    /// Queues that are unavailable already.
-    public var stoppedAlready: [QueueID] = []
     /// Whether the fault leaves no node that reaches a majority of all nodes.
     public var stopsCluster = false
 
@@ -42,7 +40,7 @@ public struct FaultImpact: Hashable, Sendable {
         let members = queue.members ?? ([leader].compactMap { $0 } + mirrors)
         switch queue.type {
         case "quorum", "stream":
-            guard before.someoneReachesMajority(of: members) else { return stoppedAlready.append(queue.id) }
+            guard before.someoneReachesMajority(of: members) else { return }
             if !after.someoneReachesMajority(of: members) {
                 losesMajority.append(queue.id)
             } else if let leader, before.reachesMajority(leader, of: members),
@@ -52,7 +50,7 @@ public struct FaultImpact: Hashable, Sendable {
             }
         default:
             guard let leader else { return }
-            guard before.serves(leader) else { return stoppedAlready.append(queue.id) }
+            guard before.serves(leader) else { return }
             if after.serves(leader) { return }
             if mirrors.isEmpty {
                 unavailable.append(queue.id)

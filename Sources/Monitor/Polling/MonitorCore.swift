@@ -47,11 +47,11 @@ struct MonitorCore: Sendable {
 
     init(
         addresses: [String], interval: Duration, visible: Set<Resource.Kind>, queues: QueuePageRequest,
-        abilities: [EndpointAbilities] = [], wallClock: Double = 0
+        wallClock: Double = 0
     ) {
         self.wallClock = wallClock
         poller = Poller(
-            endpoints: addresses.count, interval: interval, visible: visible, page: queues, abilities: abilities)
+            endpoints: addresses.count, interval: interval, visible: visible, page: queues)
         state = MonitorState(endpoints: addresses, queues: queues)
         refreshState(at: .zero)
     }
@@ -93,7 +93,7 @@ struct MonitorCore: Sendable {
             return []
         case .finished(let id, .failure(let error)):
             let endpoint = poller.endpoint
-            let hasOwnClock = poller.ability.recordsTimeline
+            let hasOwnClock = poller.recordsTimeline
             let actions = poller.finish(id, .failed(error), at: now)
             if poller.endpoint != endpoint { moved(hasOwnClock: hasOwnClock) }
             return actions
@@ -209,7 +209,7 @@ struct MonitorCore: Sendable {
     private mutating func record(
         _ kind: Resource.Kind, at now: Duration, _ see: (inout LeadershipLog, LeadershipLog.Look) -> Void
     ) {
-        guard !poller.ability.recordsTimeline else { return }
+        guard !poller.recordsTimeline else { return }
         see(&leadershipLog, LeadershipLog.Look(endedAt: now, after: poller[kind].replyTime))
         state.probe?.fill(until: now)
         state.recording.take(
@@ -242,7 +242,6 @@ struct MonitorCore: Sendable {
         state.selected = poller.selected
         state.watched = poller.watched
         state.watchedByHand = watchList.added
-        state.abilities = poller.ability
         refresh(\.overview, .overview, at: now)
         refresh(\.nodes, .nodes, at: now)
         refresh(\.queues, .queues, at: now)

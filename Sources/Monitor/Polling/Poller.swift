@@ -79,8 +79,6 @@ public struct Poller: Sendable {
     public private(set) var opened: DetailTarget?
     /// The queues whose confirms and leaders are watched.
     public private(set) var watched: [QueueID] = []
-    /// The optional features of each endpoint.
-    let abilities: [EndpointAbilities]
 
     /// Long, expensive lists: requested only while they are on the screen.
     static let lists: [Resource.Kind] = [.exchanges, .connections, .channels, .policies, .everyQueue]
@@ -99,11 +97,9 @@ public struct Poller: Sendable {
     /// A poller for `endpoints` endpoints, of which the first is tried first.
     public init(
         endpoints: Int, interval: Duration = PollingLimits.defaultInterval,
-        visible: Set<Resource.Kind> = [.overview, .nodes, .queues], page: QueuePageRequest = QueuePageRequest(),
-        abilities: [EndpointAbilities] = []
+        visible: Set<Resource.Kind> = [.overview, .nodes, .queues], page: QueuePageRequest = QueuePageRequest()
     ) {
         precondition(endpoints > 0, "a poller needs an endpoint")
-        self.abilities = abilities
         endpointCount = endpoints
         self.interval = max(interval, PollingLimits.shortestInterval)
         self.visible = visible
@@ -333,17 +329,20 @@ public struct Poller: Sendable {
         case .policies: isVisible(kind) && capabilities?.hasPolicies == true ? .policies(vhost: page.vhost) : nil
         case .everyQueue: isVisible(kind) ? .everyQueue(vhost: page.vhost) : nil
         case .detail: opened.map(Resource.detail)
-        case .faults: ability.injectsFaults ? .faults : nil
+        case .faults: capabilities?.injectsFaults == true ? .faults : nil
         case .timeline:
             // Request the timeline on every panel, so that a loss is noticed. But change the watch list of a remote
             // broker only while its timeline is shown: another console may use that list.
-            ability.recordsTimeline
+            recordsTimeline
                 ? .timeline(isVisible(kind) || capabilities?.isEmbedded == true ? watched : nil) : nil
         case .leadership:
-            isVisible(kind) && !watched.isEmpty && (ability.inspectsReplicas || !ability.recordsTimeline)
+            isVisible(kind) && !watched.isEmpty && (capabilities?.changesReplicas == true || !recordsTimeline)
                 ? .leadership(watched) : nil
         }
     }
+
+    /// Whether the endpoint in use records a timeline itself.
+    var recordsTimeline: Bool { capabilities?.recordsTimeline == true }
 
     func isVisible(_ kind: Resource.Kind) -> Bool {
         switch kind {

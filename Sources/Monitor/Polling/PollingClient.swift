@@ -44,7 +44,7 @@ public final class PollingClient: Sendable {
         self.publish = publish
         initial = MonitorCore(
             addresses: endpoints.map(\.address), interval: interval, visible: visible, queues: queues,
-            abilities: endpoints.map(EndpointAbilities.init(of:)), wallClock: Date().timeIntervalSince1970)
+            wallClock: Date().timeIntervalSince1970)
         (events, send) = AsyncStream.makeStream()
     }
 

@@ -28,11 +28,6 @@ public struct Rect: Hashable, Sendable {
     /// The first row below the area.
     public var endRow: Int { Self.near(row) + rows }
 
-    /// Whether a cell lies in the area.
-    public func contains(column: Int, row: Int) -> Bool {
-        column >= self.column && column < endColumn && row >= self.row && row < endRow
-    }
-
     /// The area without this many columns and rows on each side.
     public func inset(columns: Int = 0, rows: Int = 0) -> Rect {
         let (x, y) = (Self.near(columns), Self.near(rows))

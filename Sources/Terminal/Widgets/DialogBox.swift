@@ -14,20 +14,6 @@ public struct DialogBox: Hashable, Sendable {
         self.titleStyle = titleStyle ?? style.adding(.bold)
     }
 
-    /// Draws a box in the middle of an area for a content of some size, or as much of it as fits.
-    ///
-    /// Returns the area for the content: inside the edge, one blank column at each side.
-    @discardableResult
-    public func draw(into frame: inout Frame, centeredIn area: Rect, content: Size) -> Rect {
-        let columns = min(content.columns + 4, area.columns)
-        let rows = min(content.rows + 2, area.rows)
-        return draw(
-            into: &frame,
-            area: Rect(
-                column: area.column + (area.columns - columns) / 2, row: area.row + (area.rows - rows) / 2,
-                columns: columns, rows: rows))
-    }
-
     /// Draws a box and clears its inside. Returns the area for the content.
     @discardableResult
     public func draw(into frame: inout Frame, area: Rect) -> Rect {

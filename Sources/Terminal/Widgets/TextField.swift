@@ -6,14 +6,11 @@ public struct TextField: Hashable, Sendable {
     public private(set) var cursor: Int
     /// Maximum number of characters; further input is ignored.
     public var maximumLength: Int
-    /// Whether `•` stands for every character, as for a password.
-    public var isMasked: Bool
     private var characters: [Character]
 
     /// A field with a text and the cursor at its end.
-    public init(text: String = "", maximumLength: Int = 1_024, isMasked: Bool = false) {
+    public init(text: String = "", maximumLength: Int = 1_024) {
         self.maximumLength = max(maximumLength, 0)
-        self.isMasked = isMasked
         characters = []
         cursor = 0
         insert(text)
@@ -53,27 +50,12 @@ public struct TextField: Hashable, Sendable {
         return true
     }
 
-    /// Handles an event of the terminal: keys and pasted text.
-    @discardableResult
-    public mutating func handle(_ event: InputEvent) -> Bool {
-        switch event {
-        case .key(let key): return handle(key)
-        case .paste(let text):
-            insert(text)
-            return true
-        default: return false
-        }
-    }
-
-    /// Empties it.
-    public mutating func clear() { remove(0..<characters.count) }
-
     /// Draws it in one row, scrolled so that the cursor shows; `hasFocus` puts the terminal's cursor there.
     public func draw(
         into frame: inout Frame, column: Int, row: Int, width: Int, style: Style = .plain, hasFocus: Bool = true
     ) {
         guard width > 0 else { return }
-        let shown = isMasked ? characters.map { _ in "•" } : characters.map(String.init)
+        let shown = characters.map(String.init)
         var start = 0
         var before = shown[..<cursor].reduce(0) { $0 + TextWidth.of($1) }
         while before >= width, start < cursor {

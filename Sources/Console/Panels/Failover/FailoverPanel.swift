@@ -16,7 +16,7 @@ extension Panel {
 private func failoverFreshness(_ state: ConsoleState) -> Freshness {
     let monitor = state.monitor
     var freshness =
-        monitor.abilities.recordsTimeline ? Freshness(monitor.timeline) : Freshness(monitor.leadership)
+        monitor.recordsTimeline ? Freshness(monitor.timeline) : Freshness(monitor.leadership)
     // The panel itself says what is missing.
     freshness.error = nil
     freshness.isFrozen = state.failover.frozen != nil
@@ -24,7 +24,7 @@ private func failoverFreshness(_ state: ConsoleState) -> Freshness {
 }
 
 private func failoverRefusal(_ monitor: MonitorState) -> EndpointError? {
-    monitor.abilities.recordsTimeline
+    monitor.recordsTimeline
         ? monitor.timeline.refusal : monitor.nodes.refusal ?? monitor.leadership.refusal
 }
 
@@ -66,7 +66,7 @@ struct FailoverPanel: Sendable {
     /// The event that is selected; nil for the first.
     private var event: ClusterTimeline.Event?
     private var eventsTop = 0
-    var queuesTop = 0
+
     private(set) var frozen: Frozen?
     /// Time of the loss that the user has left for the live view.
     private var seenLoss: Double?

@@ -10,7 +10,7 @@ extension FailoverView {
     ) {
         let watched = rows.count(where: \.isWatched)
         let measures = picture.queues.contains(where: \.isMeasured)
-        let isPolled = !state.monitor.abilities.recordsTimeline
+        let isPolled = !state.monitor.recordsTimeline
         var text = "confirms of \(watched == rows.count ? "\(watched)" : "\(watched) of \(rows.count)") queues:"
         if watched == 1, rows.count == 1 { text = "confirms of:" }
         if isPolled, !measures {
@@ -148,7 +148,7 @@ extension FailoverView {
         _ picture: FailoverTimeline, _ layout: FailoverLayout, _ state: ConsoleState, row: Int, _ canvas: inout Canvas
     ) {
         let focus = picture.focus.map { TextWidth.cutMiddle($0.name, 18) } ?? "nothing"
-        let isMeasured = state.monitor.abilities.recordsTimeline
+        let isMeasured = state.monitor.recordsTimeline
         let gap =
             isMeasured
             ? canvas.size.columns < 110

@@ -116,7 +116,7 @@ enum FailoverView {
     /// The text before anything has happened.
     private static func calm(_ state: ConsoleState) -> String {
         guard !state.monitor.recording.nodes.isEmpty else { return "Nothing is known of the cluster yet." }
-        guard state.monitor.abilities.injectsFaults else {
+        guard state.monitor.injectsFaults else {
             return "All nodes are up. A leader that is lost shows here as it is seen."
         }
         let keys = "press \(state.keyName(of: .faultMenu)) to crash, pause or cut off a node"

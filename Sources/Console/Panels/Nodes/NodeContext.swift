@@ -37,7 +37,7 @@ struct NodeContext: Hashable, Sendable {
         for queue in monitor.leadership.value ?? [] {
             for (node, entries) in queue.lag { lags[node] = max(lags[node] ?? 0, entries) }
         }
-        if monitor.abilities.injectsFaults { faults = monitor.faults.value?.links }
+        if monitor.injectsFaults { faults = monitor.faults.value?.links }
     }
 
     private mutating func count(_ queue: QueueInfo) {

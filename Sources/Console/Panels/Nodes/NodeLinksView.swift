@@ -13,7 +13,7 @@ enum NodeLinksView {
         // The text in an empty list has up to three lines.
         let listed = state.list.rows.isEmpty ? 3 : state.list.rows.count
         let rows = min(layout.firstRow + listed, end)..<end
-        guard state.monitor.abilities.injectsFaults, let faults = state.monitor.faults.value else { return }
+        guard state.monitor.injectsFaults, let faults = state.monitor.faults.value else { return }
         let names = faults.nodes.map(\.name)
         let dead = faults.nodes.filter { $0.state == .crashed || $0.state == .paused }.map(\.name)
         let width = min(16, (canvas.size.columns - 20) / max(1, names.count))

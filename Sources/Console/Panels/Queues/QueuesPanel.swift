@@ -33,7 +33,7 @@ private func queueFreshness(_ state: ConsoleState) -> Freshness {
 }
 
 private func queueRequest(_ ref: ObjectRef, _ state: ConsoleState) -> DetailTarget? {
-    let hasMembers = state.monitor.abilities.inspectsReplicas && state.knownQueue?.type == "quorum"
+    let hasMembers = state.monitor.capabilities?.changesReplicas == true && state.knownQueue?.type == "quorum"
     return hasMembers ? .quorumQueue(ref.id) : .queue(ref.id)
 }
 
