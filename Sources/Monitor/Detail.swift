@@ -42,10 +42,10 @@ public struct Detail: Hashable, Sendable {
         switch target {
         case .queue(let id):
             detail.incoming = try await endpoint.bindings(.toQueue(id))
-            detail.policies = try await allPolicies(endpoint, vhost: id.vhost)
+            detail.policies = try await endpoint.allPolicies(vhost: id.vhost)
         case .quorumQueue(let id):
             detail.incoming = try await endpoint.bindings(.toQueue(id))
-            detail.policies = try await allPolicies(endpoint, vhost: id.vhost)
+            detail.policies = try await endpoint.allPolicies(vhost: id.vhost)
             guard let endpoint = endpoint as? any ReplicaInspecting else { break }
             do throws(EndpointError) {
                 detail.replicas = try await endpoint.replicas(vhost: id.vhost, queue: id.name)
@@ -64,11 +64,12 @@ public struct Detail: Hashable, Sendable {
         return detail
     }
 
+}
+
+extension Inspecting {
     /// The policies of a vhost, or of all vhosts, followed by the operator policies.
-    static func allPolicies(
-        _ endpoint: any Inspecting, vhost: String?
-    ) async throws(EndpointError) -> [PolicyInfo] {
-        guard try await endpoint.capabilities().hasPolicies else { return [] }
-        return try await endpoint.policies(vhost: vhost) + endpoint.operatorPolicies(vhost: vhost)
+    public func allPolicies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] {
+        guard try await capabilities().hasPolicies else { return [] }
+        return try await policies(vhost: vhost) + operatorPolicies(vhost: vhost)
     }
 }

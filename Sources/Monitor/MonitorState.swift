@@ -31,17 +31,8 @@ public struct MonitorState: Sendable {
     public var selected: QueueID?
     /// Its detail with consumers.
     public var queue = Sample<QueueInfo>()
-    /// The exchanges; polled while they are on the screen.
-    public var exchanges = Sample<Page<ExchangeInfo>>()
-    /// The client connections; polled while they are on the screen.
-    public var connections = Sample<Page<ConnectionInfo>>()
-    /// The channels; polled while they are on the screen.
-    public var channels = Sample<Page<ChannelInfo>>()
-    /// The policies; polled while they are on the screen.
-    public var policies = Sample<[PolicyInfo]>()
-    /// Every queue, without statistics; polled while policies are on the screen. If there are too many queues, it
-    /// contains only their number.
-    public var everyQueue = Sample<Page<QueueInfo>>()
+    /// The answers for the lists that panels declare.
+    var lists: [AnyPolledList: Sample<any Sendable>] = [:]
     /// The vhosts that the user may see.
     public var vhosts = Sample<[VhostInfo]>()
     /// The details of the open object.
@@ -76,11 +67,12 @@ public struct MonitorState: Sendable {
     /// Clears the lists of the previous vhost, so that no action can use their rows.
     public mutating func forgetLists() {
         queues.value = nil
-        exchanges.value = nil
-        connections.value = nil
-        channels.value = nil
-        policies.value = nil
-        everyQueue.value = nil
+        for list in lists.keys { lists[list]?.value = nil }
+    }
+
+    /// How many rows its lists have together, as a measure of its memory.
+    public var rowCount: Int {
+        lists.reduce(queues.value?.items.count ?? 0) { $0 + ($1.value.value.map($1.key.rowCount) ?? 0) }
     }
 
     /// Whether faults can be injected into the endpoint's nodes and links.

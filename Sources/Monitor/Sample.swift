@@ -23,6 +23,13 @@ public struct Sample<Value: Sendable>: Sendable {
         self.error = error
     }
 
+    /// The sample with another form of its answer.
+    public func map<Other>(_ transform: (Value) -> Other?) -> Sample<Other> {
+        var other = Sample<Other>(value: value.flatMap(transform), sampledAt: sampledAt, isStale: isStale, error: error)
+        other.interval = interval
+        return other
+    }
+
     /// How old the answer is at a time of the monitor's clock; `nil` before the first.
     public func age(at now: Duration) -> Duration? {
         sampledAt.map { max(.zero, now - $0) }

@@ -23,7 +23,7 @@ struct Past: Sendable {
         if let last = pictures.last, last.overview.sampledAt == time || last.endpoint != state.endpoint {
             if last.endpoint == state.endpoint {
                 // The same moment with more data: replace the last picture.
-                rows -= Self.rows(last)
+                rows -= last.rowCount
                 pictures.removeLast()
             } else {
                 pictures = []
@@ -36,15 +36,10 @@ struct Past: Sendable {
         picture.recording = FailoverRecording()
         picture.timeline.value = nil
         pictures.append(picture)
-        rows += Self.rows(picture)
+        rows += picture.rowCount
         while pictures.count > Self.pictureLimit || (rows > Self.rowLimit && pictures.count > 1) {
-            rows -= Self.rows(pictures.removeFirst())
+            rows -= pictures.removeFirst().rowCount
         }
-    }
-
-    private static func rows(_ state: MonitorState) -> Int {
-        (state.queues.value?.items.count ?? 0) + (state.exchanges.value?.items.count ?? 0)
-            + (state.connections.value?.items.count ?? 0) + (state.channels.value?.items.count ?? 0)
     }
 
     /// Goes some pictures back or forward. Returns the state to show, or nil if there is none in that direction. Going

@@ -55,30 +55,3 @@ public struct Snapshot: Sendable {
         return state.render(size).text
     }
 }
-
-extension MonitorState {
-    /// Whether the timeline covers every watched queue, or was refused.
-    fileprivate var hasWholeTimeline: Bool {
-        timeline.error != nil
-            || (timeline.value != nil && watched.allSatisfy { id in recording.queues.contains { $0.id == id } })
-    }
-
-    /// Whether the leaders of all watched queues are known, or were refused.
-    private var hasLeadership: Bool {
-        watched.isEmpty || leadership.error != nil || (leadership.value != nil && lookedAt == watched)
-    }
-
-    /// Whether everything a panel shows has been answered, or refused.
-    fileprivate func isComplete(for kinds: Set<Resource.Kind>) -> Bool {
-        func isThere<Value>(_ sample: Sample<Value>) -> Bool { sample.value != nil || sample.error != nil }
-        return isThere(overview) && isThere(nodes) && isThere(queues) && isThere(vhosts)
-            && (!kinds.contains(.exchanges) || isThere(exchanges))
-            && (!kinds.contains(.connections) || isThere(connections))
-            && (!kinds.contains(.channels) || isThere(channels))
-            && (!kinds.contains(.policies) || capabilities?.hasPolicies != true || isThere(policies))
-            && (!kinds.contains(.everyQueue) || isThere(everyQueue))
-            && (!kinds.contains(.faults) || !injectsFaults || isThere(faults))
-            && (!kinds.contains(.timeline) || !recordsTimeline || hasWholeTimeline)
-            && (!kinds.contains(.timeline) || recordsTimeline || hasLeadership)
-    }
-}

@@ -53,3 +53,33 @@ extension TrackedObject {
         ObjectPoint(time: time, level: node.memUsed.map(Double.init))
     }
 }
+
+extension History {
+    /// Adds a sample of each of these exchanges, and forgets the other exchanges.
+    public mutating func record(exchanges: [ExchangeInfo], at time: Duration) {
+        record(exchanges, as: { .exchange($0.id) }, { TrackedObject.point($0, at: time) }) {
+            if case .exchange = $0 { true } else { false }
+        }
+    }
+
+    /// Adds a sample of each of these connections, and forgets the other connections.
+    public mutating func record(connections: [ConnectionInfo], at time: Duration) {
+        record(connections, as: { .connection($0.name) }, { TrackedObject.point($0, at: time) }) {
+            if case .connection = $0 { true } else { false }
+        }
+    }
+
+    /// Adds a sample of each of these channels, and forgets the other channels.
+    public mutating func record(channels: [ChannelInfo], at time: Duration) {
+        record(channels, as: { .channel($0.name) }, { TrackedObject.point($0, at: time) }) {
+            if case .channel = $0 { true } else { false }
+        }
+    }
+
+    /// Adds a sample of each of these nodes, and forgets the other nodes.
+    mutating func record(nodes: [NodeInfo], at time: Duration) {
+        record(nodes, as: { .node($0.name) }, { TrackedObject.point($0, at: time) }) {
+            if case .node = $0 { true } else { false }
+        }
+    }
+}

@@ -26,12 +26,8 @@ struct MonitorCore: Sendable {
         case nodes([NodeInfo])
         case queues(Page<QueueInfo>)
         case queue(QueueInfo)
-        case exchanges(Page<ExchangeInfo>)
-        case connections(Page<ConnectionInfo>)
-        case channels(Page<ChannelInfo>)
+        case polledList(AnyPolledList, any Sendable)
         case vhosts([VhostInfo])
-        case policies([PolicyInfo])
-        case everyQueue(Page<QueueInfo>)
         case detail(Detail)
         case faults(FaultState)
         case timeline(ClusterTimeline)
@@ -156,33 +152,17 @@ struct MonitorCore: Sendable {
             state.nodes.value = nodes.sorted { $0.name < $1.name }
             watchWhatIsHit()
             record(.nodes, at: now) { log, look in log.see(nodes, look) }
-            state.history.record(nodes, as: { .node($0.name) }, { TrackedObject.point($0, at: now) }) {
-                if case .node = $0 { true } else { false }
-            }
+            state.history.record(nodes: nodes, at: now)
         case .queue(var queue):
             // RabbitMQ 4.3 still reports a classic queue as running after its node went down.
             let home = state.nodes.value?.first { $0.name == queue.node }
             if home?.running == false, !queue.isReplicated { queue.state = "down" }
             let isListed = state.queues.value?.items.contains { $0.id == queue.id } == true
             state.queue.value = state.history.record(detail: queue, at: now, asPoint: !isListed)
-        case .exchanges(let page):
-            state.exchanges.value = page
-            state.history.record(page.items, as: { .exchange($0.id) }, { TrackedObject.point($0, at: now) }) {
-                if case .exchange = $0 { true } else { false }
-            }
-        case .connections(let page):
-            state.connections.value = page
-            state.history.record(page.items, as: { .connection($0.name) }, { TrackedObject.point($0, at: now) }) {
-                if case .connection = $0 { true } else { false }
-            }
-        case .channels(let page):
-            state.channels.value = page
-            state.history.record(page.items, as: { .channel($0.name) }, { TrackedObject.point($0, at: now) }) {
-                if case .channel = $0 { true } else { false }
-            }
+        case .polledList(let list, let answer):
+            let value = list.receive(answer, state[erased: list].value, &state.history, now)
+            state[erased: list].value = value
         case .vhosts(let vhosts): state.vhosts.value = vhosts.sorted { $0.name < $1.name }
-        case .policies(let policies): state.policies.value = policies
-        case .everyQueue(let page): state.everyQueue.value = page
         case .detail(let detail): state.detail.value = detail
         case .queues(var page):
             guard case .queues(let asked) = request.resource else { return }
@@ -246,12 +226,8 @@ struct MonitorCore: Sendable {
         refresh(\.nodes, .nodes, at: now)
         refresh(\.queues, .queues, at: now)
         refresh(\.queue, .queue, at: now)
-        refresh(\.exchanges, .exchanges, at: now)
-        refresh(\.connections, .connections, at: now)
-        refresh(\.channels, .channels, at: now)
+        for list in poller.lists { refresh(\.[erased: list], .polledList(list), at: now) }
         refresh(\.vhosts, .vhosts, at: now)
-        refresh(\.policies, .policies, at: now)
-        refresh(\.everyQueue, .everyQueue, at: now)
         refresh(\.detail, .detail, at: now)
         refresh(\.faults, .faults, at: now)
         refresh(\.timeline, .timeline, at: now)
@@ -267,7 +243,7 @@ struct MonitorCore: Sendable {
         state[keyPath: path].interval = poller.effectiveInterval(kind)
         // The vhost was deleted or is closed to this user: clear its lists, so that no action can use their rows.
         switch poller[kind].error {
-        case .notFound, .forbidden: if Poller.vhostLists.contains(kind) { state[keyPath: path].value = nil }
+        case .notFound, .forbidden: if kind.isVhostList { state[keyPath: path].value = nil }
         default: break
         }
     }

@@ -6,7 +6,7 @@ extension Poller {
     public func effectiveInterval(_ kind: Resource.Kind) -> Duration {
         let known = capabilities ?? lastCapabilities
         if kind == .timeline { return timelineInterval(isEmbedded: known?.isEmbedded == true) }
-        let isList = kind == .queues || Self.lists.contains(kind) || (kind == .detail && listsBindings)
+        let isList = kind.isVhostList || (kind == .detail && listsBindings)
         let isRemoteList = isList && known?.isEmbedded != true
         var result = max(interval, known?.statisticsInterval ?? .zero)
         // A queue's leader is no statistic, so the statistics interval does not matter: each answer has the current
@@ -59,7 +59,7 @@ extension Poller {
             default: return .unreachable(connectionError)
             }
         }
-        let isBehind = Resource.Kind.allCases.contains {
+        let isBehind = kinds.contains {
             isVisible($0) && isStale($0, at: now) && !self[$0].isAnswered
         }
         return isBehind ? .stale : .live

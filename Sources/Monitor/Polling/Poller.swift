@@ -80,12 +80,10 @@ public struct Poller: Sendable {
     /// The queues whose confirms and leaders are watched.
     public private(set) var watched: [QueueID] = []
 
-    /// Long, expensive lists: requested only while they are on the screen.
-    static let lists: [Resource.Kind] = [.exchanges, .connections, .channels, .policies, .everyQueue]
-    /// The lists that depend on the selected vhost.
-    static let vhostLists = lists + [.queues]
+    /// The lists that panels have shown so far, by name.
+    private(set) var lists: [AnyPolledList] = []
 
-    private var slots = [Slot](repeating: Slot(), count: Resource.Kind.allCases.count)
+    private var slots: [Resource.Kind: Slot] = [:]
     private var nextID = 0
     /// The broker throttles requests: send none before this time.
     private var throttledUntil: Duration = .zero
@@ -104,6 +102,7 @@ public struct Poller: Sendable {
         self.interval = max(interval, PollingLimits.shortestInterval)
         self.visible = visible
         self.page = page
+        addVisibleLists()
     }
 
     // MARK: Events
@@ -117,6 +116,7 @@ public struct Poller: Sendable {
     /// Sets the resources on the screen. A newly shown one is requested if its last sample is older than its interval.
     public mutating func show(_ resources: Set<Resource.Kind>, at now: Duration) -> [Action] {
         visible = resources
+        addVisibleLists()
         return dispatch(at: now)
     }
 
@@ -124,7 +124,7 @@ public struct Poller: Sendable {
     public mutating func list(_ page: QueuePageRequest, at now: Duration) -> [Action] {
         guard page != self.page else { return [] }
         if page.vhost != self.page.vhost {
-            for kind in Self.vhostLists { self[kind] = Slot(inFlight: self[kind].inFlight) }
+            for kind in kinds where kind.isVhostList { self[kind] = Slot(inFlight: self[kind].inFlight) }
         }
         self.page = page
         self[.queues].isForced = true
@@ -160,7 +160,7 @@ public struct Poller: Sendable {
     /// Requests everything visible and the vhosts now, even while paused or after a refusal. Requests wait only if the
     /// broker throttles them.
     public mutating func refresh(at now: Duration) -> [Action] {
-        for kind in Resource.Kind.allCases where isVisible(kind) || [.capabilities, .vhosts].contains(kind) {
+        for kind in kinds where isVisible(kind) || [.capabilities, .vhosts].contains(kind) {
             self[kind].isForced = true
             self[kind].notBefore = .zero
         }
@@ -181,7 +181,7 @@ public struct Poller: Sendable {
 
     /// A request ended. The end of a request that was given up is ignored.
     public mutating func finish(_ id: Request.ID, _ outcome: Outcome, at now: Duration) -> [Action] {
-        guard let kind = Resource.Kind.allCases.first(where: { self[$0].inFlight?.id == id }),
+        guard let kind = kinds.first(where: { self[$0].inFlight?.id == id }),
             let request = self[kind].inFlight
         else { return [] }
         self[kind].inFlight = nil
@@ -248,7 +248,7 @@ public struct Poller: Sendable {
         connectionError = error
         capabilities = nil
         endpoint = (endpoint + 1) % endpointCount
-        for kind in Resource.Kind.allCases { (self[kind].inFlight, self[kind].keptFrom) = (nil, nil) }
+        for kind in kinds { (self[kind].inFlight, self[kind].keptFrom) = (nil, nil) }
         var wait: Duration = .zero
         if connectionFailures >= endpointCount { wait = max(interval, PollingLimits.shortestRetry) }
         switch error {
@@ -265,7 +265,7 @@ public struct Poller: Sendable {
     }
 
     private mutating func forceAll() {
-        for kind in Resource.Kind.allCases where kind != .capabilities { self[kind].isForced = true }
+        for kind in kinds where kind != .capabilities { self[kind].isForced = true }
     }
 
     // MARK: Schedule
@@ -276,7 +276,7 @@ public struct Poller: Sendable {
         for kind in order {
             // A hidden resource is requested only if nothing else is in flight, so that it never delays a visible one.
             let limit = isVisible(kind) || kind == .capabilities ? PollingLimits.requestsInFlight : 1
-            guard slots.count(where: { $0.inFlight != nil }) < limit, self[kind].inFlight == nil,
+            guard slots.values.count(where: { $0.inFlight != nil }) < limit, self[kind].inFlight == nil,
                 let resource = resource(kind), let due = due(kind), due <= now
             else { continue }
             let request = Request(
@@ -291,10 +291,21 @@ public struct Poller: Sendable {
         return actions
     }
 
+    /// Every kind of resource, in the order in which they are requested.
+    var kinds: [Resource.Kind] {
+        [.capabilities, .overview, .nodes, .queues, .queue] + lists.map(Resource.Kind.polledList)
+            + [.vhosts, .detail, .faults, .timeline, .leadership]
+    }
+
+    private mutating func addVisibleLists() {
+        for case .polledList(let list) in visible where !lists.contains(list) { lists.append(list) }
+        lists.sort { $0.name < $1.name }
+    }
+
     /// The kinds that may be requested, the most urgent first.
     private var order: [Resource.Kind] {
         if capabilities == nil { return [.capabilities] }
-        let kinds = Resource.Kind.allCases.filter { $0 != .capabilities }
+        let kinds = kinds.filter { $0 != .capabilities }
         return kinds.filter(isVisible) + kinds.filter { !isVisible($0) }
     }
 
@@ -309,7 +320,7 @@ public struct Poller: Sendable {
         let dues = order.compactMap { kind in
             self[kind].inFlight == nil && resource(kind) != nil ? due(kind) : nil
         }
-        let turnsStale = Resource.Kind.allCases.compactMap { kind in
+        let turnsStale = kinds.compactMap { kind in
             isVisible(kind) ? staleAt(kind) : nil
         }
         return (dues + turnsStale).filter { $0 > now }.min()
@@ -322,12 +333,9 @@ public struct Poller: Sendable {
         case .nodes: .nodes
         case .queues: .queues(page)
         case .queue: selected.map(Resource.queue)
-        case .exchanges: isVisible(kind) ? .exchanges(ListRequest(vhost: page.vhost)) : nil
-        case .connections: isVisible(kind) ? .connections(ListRequest(vhost: page.vhost)) : nil
-        case .channels: isVisible(kind) ? .channels(ListRequest(vhost: page.vhost)) : nil
+        case .polledList(let list):
+            isVisible(kind) && capabilities.map(list.isSupported) == true ? .polledList(list, vhost: page.vhost) : nil
         case .vhosts: .vhosts
-        case .policies: isVisible(kind) && capabilities?.hasPolicies == true ? .policies(vhost: page.vhost) : nil
-        case .everyQueue: isVisible(kind) ? .everyQueue(vhost: page.vhost) : nil
         case .detail: opened.map(Resource.detail)
         case .faults: capabilities?.injectsFaults == true ? .faults : nil
         case .timeline:
@@ -353,8 +361,8 @@ public struct Poller: Sendable {
     }
 
     subscript(kind: Resource.Kind) -> Slot {
-        get { slots[kind.rawValue] }
-        set { slots[kind.rawValue] = newValue }
+        get { slots[kind] ?? Slot() }
+        set { slots[kind] = newValue }
     }
 }
 

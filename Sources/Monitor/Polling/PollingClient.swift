@@ -193,28 +193,13 @@ public final class PollingClient: Sendable {
         case .nodes: .nodes(try await endpoint.nodes())
         case .queues(let request): .queues(try await endpoint.queues(request))
         case .queue(let id): .queue(try await endpoint.queue(vhost: id.vhost, name: id.name))
-        case .exchanges(let request): .exchanges(try await endpoint.exchanges(request))
-        case .connections(let request): .connections(try await endpoint.connections(request))
-        case .channels(let request): .channels(try await endpoint.channels(request))
+        case .polledList(let list, let vhost): .polledList(list, try await list.fetch(endpoint, vhost))
         case .vhosts: .vhosts(try await endpoint.vhosts())
-        case .policies(let vhost): .policies(try await Detail.allPolicies(endpoint, vhost: vhost))
-        case .everyQueue(let vhost): .everyQueue(try await everyQueue(endpoint, vhost: vhost))
         case .detail(let target): .detail(try await Detail.ask(endpoint, for: target))
         case .faults: .faults(try await faults(of: endpoint))
         case .timeline: throw .malformed("a timeline is asked for with what it watches")
         case .leadership(let queues): .leadership(try await ClusterLook.ask(endpoint, about: queues))
         }
-    }
-
-    /// Every queue, or only their number if there are too many.
-    private static func everyQueue(
-        _ endpoint: Endpoint, vhost: String?
-    ) async throws(EndpointError) -> Page<QueueInfo> {
-        let count = try await endpoint.overview().objectTotals.queues ?? 0
-        guard count <= PollingLimits.countedQueues else {
-            return Page(items: [], page: 1, pageSize: 1, filteredCount: count, totalCount: count)
-        }
-        return Page(whole: try await endpoint.everyQueue(vhost: vhost))
     }
 
     private static func faults(of endpoint: Endpoint) async throws(EndpointError) -> FaultState {

@@ -33,8 +33,6 @@ public enum PollingLimits {
     static let refusedRetry: Duration = .seconds(30)
     /// Requests in flight at once.
     static let requestsInFlight = 2
-    /// If there are more queues than this, only their number is requested: the whole list takes RabbitMQ seconds.
-    static let countedQueues = 20_000
     /// A sample is stale once it is older than this many intervals.
     static let missedRefreshes = 2
 }

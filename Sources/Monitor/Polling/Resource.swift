@@ -12,12 +12,8 @@ public enum Resource: Hashable, Sendable {
     case queues(QueuePageRequest)
     /// One queue with its consumers.
     case queue(QueueID)
-    /// The exchanges.
-    case exchanges(ListRequest)
-    /// The client connections.
-    case connections(ListRequest)
-    /// The channels.
-    case channels(ListRequest)
+    /// A list that a panel declares, of a vhost or of all.
+    case polledList(AnyPolledList, vhost: String?)
     /// The vhosts.
     case vhosts
     /// The details of one object that its list does not contain.
@@ -28,13 +24,9 @@ public enum Resource: Hashable, Sendable {
     case timeline([QueueID]?)
     /// The leaders of these queues and the state of their members.
     case leadership([QueueID])
-    /// The policies of a vhost, or of all.
-    case policies(vhost: String?)
-    /// Every queue of a vhost, or of all, without statistics.
-    case everyQueue(vhost: String?)
 
     /// The kind of a resource. At most one request of each kind is in flight.
-    public enum Kind: Int, Hashable, Sendable, CaseIterable {
+    public enum Kind: Hashable, Sendable {
         /// See ``Resource/capabilities``.
         case capabilities
         /// See ``Resource/overview``.
@@ -45,12 +37,8 @@ public enum Resource: Hashable, Sendable {
         case queues
         /// See ``Resource/queue(_:)``.
         case queue
-        /// See ``Resource/exchanges(_:)``.
-        case exchanges
-        /// See ``Resource/connections(_:)``.
-        case connections
-        /// See ``Resource/channels(_:)``.
-        case channels
+        /// See ``Resource/polledList(_:vhost:)``.
+        case polledList(AnyPolledList)
         /// See ``Resource/vhosts``.
         case vhosts
         /// See ``Resource/detail(_:)``.
@@ -61,10 +49,6 @@ public enum Resource: Hashable, Sendable {
         case timeline
         /// See ``Resource/leadership(_:)``.
         case leadership
-        /// See ``Resource/policies(vhost:)``.
-        case policies
-        /// See ``Resource/everyQueue(vhost:)``.
-        case everyQueue
     }
 
     /// Its kind.
@@ -75,16 +59,17 @@ public enum Resource: Hashable, Sendable {
         case .nodes: .nodes
         case .queues: .queues
         case .queue: .queue
-        case .exchanges: .exchanges
-        case .connections: .connections
-        case .channels: .channels
+        case .polledList(let list, _): .polledList(list)
         case .vhosts: .vhosts
         case .detail: .detail
         case .faults: .faults
         case .timeline: .timeline
         case .leadership: .leadership
-        case .policies: .policies
-        case .everyQueue: .everyQueue
         }
     }
+}
+
+extension Resource.Kind {
+    /// Whether it is a list of the selected vhost. Such lists can be long, and are expensive for a broker.
+    var isVhostList: Bool { if case .polledList = self { true } else { self == .queues } }
 }

@@ -5,9 +5,23 @@ import Terminal
 extension Panel {
     /// Every channel.
     public static let channels = Panel(
-        "channels", tab: "Chan", key: "5", summary: "every channel", resources: [.channels], hides: .otherUsers,
+        "channels", tab: "Chan", key: "5", summary: "every channel", resources: [.list(.channels)], hides: .otherUsers,
         listing: channelListing, detail: channelDetail, request: { ref, _ in .channel(ref.id.name) },
         charts: channelCharts, actions: [.closeConnection])
+}
+
+extension PolledList<Page<ChannelInfo>> {
+    static let channels = Self(
+        "channels", rowCount: \.items.count,
+        fetch: { endpoint, vhost throws(EndpointError) in try await endpoint.channels(ListRequest(vhost: vhost)) },
+        receive: { page, _, history, now in history.record(channels: page.items, at: now) })
+}
+
+extension MonitorState {
+    var channels: Sample<Page<ChannelInfo>> {
+        get { self[.channels] }
+        set { self[.channels] = newValue }
+    }
 }
 
 extension ObjectRef {

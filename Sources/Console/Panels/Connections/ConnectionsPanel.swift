@@ -6,8 +6,23 @@ extension Panel {
     /// Every client connection.
     public static let connections = Panel(
         "connections", tab: "Conn", key: "4", summary: "every client connection",
-        resources: [.connections, .channels], hides: .otherUsers, listing: connectionListing, detail: connectionDetail,
+        resources: [.list(.connections), .list(.channels)], hides: .otherUsers, listing: connectionListing,
+        detail: connectionDetail,
         charts: connectionCharts, actions: [.closeConnection])
+}
+
+extension PolledList<Page<ConnectionInfo>> {
+    static let connections = Self(
+        "connections", rowCount: \.items.count,
+        fetch: { endpoint, vhost throws(EndpointError) in try await endpoint.connections(ListRequest(vhost: vhost)) },
+        receive: { page, _, history, now in history.record(connections: page.items, at: now) })
+}
+
+extension MonitorState {
+    var connections: Sample<Page<ConnectionInfo>> {
+        get { self[.connections] }
+        set { self[.connections] = newValue }
+    }
 }
 
 extension ObjectRef {

@@ -5,9 +5,24 @@ import Terminal
 extension Panel {
     /// Every exchange, and the tree of their bindings.
     public static let exchanges = Panel(
-        "exchanges", tab: "Exch", key: "3", summary: "every exchange", resources: [.exchanges], hides: .otherVhosts,
+        "exchanges", tab: "Exch", key: "3", summary: "every exchange", resources: [.list(.exchanges)],
+        hides: .otherVhosts,
         listing: exchangeListing, detail: exchangeDetail, request: exchangeRequest, charts: exchangeCharts,
         actions: [.tree, .deleteExchange, .bind, .publish], listActions: [.declareExchange], detailActions: [.unbind])
+}
+
+extension PolledList<Page<ExchangeInfo>> {
+    static let exchanges = Self(
+        "exchanges", rowCount: \.items.count,
+        fetch: { endpoint, vhost throws(EndpointError) in try await endpoint.exchanges(ListRequest(vhost: vhost)) },
+        receive: { page, _, history, now in history.record(exchanges: page.items, at: now) })
+}
+
+extension MonitorState {
+    var exchanges: Sample<Page<ExchangeInfo>> {
+        get { self[.exchanges] }
+        set { self[.exchanges] = newValue }
+    }
 }
 
 extension ObjectRef {

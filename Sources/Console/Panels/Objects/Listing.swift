@@ -99,10 +99,7 @@ extension Sample {
 
     /// A list that the broker sends whole, as its only page.
     func page<Item: Sendable>() -> Sample<Page<Item>> where Value == [Item] {
-        var page = Sample<Page<Item>>(
-            value: value.map { Page(whole: $0) }, sampledAt: sampledAt, isStale: isStale, error: error)
-        page.interval = interval
-        return page
+        map { Page(whole: $0) }
     }
 }
 

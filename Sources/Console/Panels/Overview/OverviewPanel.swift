@@ -5,7 +5,8 @@ import Terminal
 extension Panel {
     /// The broker at a glance.
     public static let overview = Panel(
-        "overview", tab: "Over", key: "1", summary: "the broker at a glance", resources: [.channels, .exchanges],
+        "overview", tab: "Over", key: "1", summary: "the broker at a glance",
+        resources: [.list(.channels), .list(.exchanges)],
         hides: .otherUsers, freshness: overviewFreshness, refusal: { $0.overview.refusal }, write: writeOverview,
         draw: OverviewView.draw, target: { $0.attentionTarget }, noTarget: "nothing needs attention",
         perform: { $0.performOnOverview($1) })

@@ -6,8 +6,43 @@ extension Panel {
     /// Every policy and operator policy.
     public static let policies = Panel(
         "policies", tab: "Pol", yieldsTab: true, key: "8", summary: "every policy", needs: [.policies],
-        resources: [.policies, .everyQueue], hides: .otherVhosts, refusal: policyRefusal, write: writePolicies,
+        resources: [.list(.policies), .list(.everyQueue)], hides: .otherVhosts, refusal: policyRefusal,
+        write: writePolicies,
         listing: policyListing, detail: policyDetail, actions: [.setPolicy, .clearPolicy])
+}
+
+extension PolledList<[PolicyInfo]> {
+    static let policies = Self(
+        "policies", isSupported: \.hasPolicies,
+        fetch: { endpoint, vhost throws(EndpointError) in try await endpoint.allPolicies(vhost: vhost) })
+}
+
+extension PolledList<Page<QueueInfo>> {
+    /// Above this number of queues, only the number is requested: the whole list takes RabbitMQ seconds.
+    private static let mostQueues = 20_000
+
+    /// Every queue without statistics, to count the queues of each policy.
+    static let everyQueue = Self(
+        "queues without statistics",
+        fetch: { endpoint, vhost throws(EndpointError) in
+            let count = try await endpoint.overview().objectTotals.queues ?? 0
+            guard count <= mostQueues else {
+                return Page(items: [], page: 1, pageSize: 1, filteredCount: count, totalCount: count)
+            }
+            return Page(whole: try await endpoint.everyQueue(vhost: vhost))
+        })
+}
+
+extension MonitorState {
+    var policies: Sample<[PolicyInfo]> {
+        get { self[.policies] }
+        set { self[.policies] = newValue }
+    }
+
+    var everyQueue: Sample<Page<QueueInfo>> {
+        get { self[.everyQueue] }
+        set { self[.everyQueue] = newValue }
+    }
 }
 
 extension ObjectRef {
