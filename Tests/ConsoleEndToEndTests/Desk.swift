@@ -92,18 +92,12 @@ final class Desk {
             switch effect {
             case .reread(let ticket, let mutation):
                 await take(.reread(ticket, await mutation.readAnew(endpoint)))
-            case .perform(let mutation): await take(.performed(mutation, await perform(mutation)))
+            case .perform(let mutation):
+                let context = Mutation.Context(endpoint: endpoint, monitor: client, mover: mover)
+                await take(.performed(mutation, await mutation.run(context)))
             default: client.follow(effect)
             }
         }
     }
 
-    private func perform(_ mutation: Mutation) async -> Result<MutationResult, EndpointError> {
-        do throws(EndpointError) {
-            guard case .move(let order) = mutation else { return .success(try await mutation.perform(on: endpoint)) }
-            return .success(.moved(try await mover.move(order, at: endpoint) { _ in }))
-        } catch {
-            return .failure(error)
-        }
-    }
 }

@@ -8,7 +8,7 @@ import Testing
 
 @testable import Console
 
-/// Presses every key of the action table in every place, on every kind of object. An offered action must work; any
+/// Presses every key in every place, on every kind of object. An offered action must work; any
 /// other must say why it is not possible.
 @Suite("every key that is offered does what it says", .ownThread)
 struct OfferedKeysTests {
@@ -36,7 +36,7 @@ struct OfferedKeysTests {
             throw error
         }
         await desk.close()
-        let offered = Set(ActionTable.entries.filter { $0.group == .change }.map(\.action)).intersection(walk.offered)
+        let offered = Set(Action.all.filter { $0.group == .change }).intersection(walk.offered)
         #expect(offered.isDisjoint(with: never))
         let missing = Walk.changes.subtracting(offered).subtracting(never)
         #expect(missing.isEmpty, "never offered")
@@ -47,7 +47,7 @@ struct OfferedKeysTests {
 private struct Walk {
     /// Changes that every broker must offer, unless the test excludes them. Three are left out: the probe needs AMQP (a
     /// terminal test presses its key), a restart needs a node that is down, and a stop needs a running move.
-    static let changes = Set(ActionTable.entries.filter { $0.group == .change }.map(\.action))
+    static let changes = Set(Action.all.filter { $0.group == .change })
         .subtracting([.probe, .restartNode, .stopMove])
 
     /// Input for the empty fields of forms, by label.
@@ -75,10 +75,10 @@ private struct Walk {
         try await visitClients(.channels)
         let node = try #require(desk.state.monitor.clusterNodes.last?.name)
         try await visit(.nodes, node)
-        for entry in entries(in: .panel(.failover)) {
+        for action in actions(in: .panel(.failover)) {
             try await close()
             await desk.run("failover")
-            try await press(entry, on: "the cluster")
+            try await press(action, on: "the cluster")
         }
     }
 
@@ -87,10 +87,10 @@ private struct Walk {
         for place in [Place.panel(panel), .detail(panel)] {
             try await declare(type)
             // Actions that change nothing do not depend on the queue type: press them for one type.
-            for entry in entries(in: place) where entry.group == .change || type == nil || type == "classic" {
-                if entry.group == .change { try await declare(type) }
+            for action in actions(in: place) where action.group == .change || type == nil || type == "classic" {
+                if action.group == .change { try await declare(type) }
                 try await go(to: name, in: panel, place)
-                try await press(entry, on: name)
+                try await press(action, on: name)
             }
         }
     }
@@ -105,21 +105,21 @@ private struct Walk {
             await desk.run(panel.name)
             try await desk.wait(for: "a client") { !Set($0.objects(in: panel).map(\.id.name)).isSubset(of: closed) }
             let name = try #require(desk.state.objects(in: panel).map(\.id.name).first { !closed.contains($0) })
-            for entry in entries(in: place) {
+            for action in actions(in: place) {
                 try await go(to: name, in: panel, place)
-                try await press(entry, on: name)
+                try await press(action, on: name)
             }
             closed.formUnion(desk.state.objects(in: panel).map(\.id.name))
         }
     }
 
     /// All actions of a place that have a key, without quit and suspend. Actions that remove the object come last.
-    private func entries(in place: Place) -> [ActionTable.Entry] {
+    private func actions(in place: Place) -> [Action] {
         let away: [Action] = [.deleteQueue, .undo, .deleteExchange, .clearPolicy, .closeConnection]
-        let entries = ActionTable.entries.filter { entry in
-            entry.places.contains(place) && !entry.keys.isEmpty && ![.quit, .suspend].contains(entry.action)
+        let actions = Action.all.filter { action in
+            action.places.contains(place) && !action.defaultKeys.isEmpty && ![.quit, .suspend].contains(action)
         }
-        return entries.filter { !away.contains($0.action) } + entries.filter { away.contains($0.action) }
+        return actions.filter { !away.contains($0) } + actions.filter { away.contains($0) }
     }
 
     /// Declares the objects that an earlier key may have deleted.
@@ -169,24 +169,24 @@ private struct Walk {
     }
 
     /// Presses a key. An offered action is carried out; any other must say why it is not possible.
-    private mutating func press(_ entry: ActionTable.Entry, on name: String) async throws {
-        let what = "\(entry.name) on \(name) in \(desk.state.place.title)"
-        let reason = desk.state.barred(entry)
+    private mutating func press(_ action: Action, on name: String) async throws {
+        let what = "\(action.name) on \(name) in \(desk.state.place.title)"
+        let reason = desk.state.refusal(of: action)
         // The Failover panel keeps its picture by itself, some time after a crash.
         let wasLive = desk.state.isLive
-        await desk.press([entry.keys[0]])
+        await desk.press([action.defaultKeys[0]])
         if let reason {
             #expect(desk.state.dialog == nil && desk.state.receipt?.text.contains(reason) == true, "\(what)")
             return
         }
-        offered.insert(entry.action)
-        guard entry.group == .change else {
+        offered.insert(action)
+        guard action.group == .change else {
             #expect(desk.state.receipt?.outcome != .failed, "\(what): \(desk.state.receipt?.text ?? "")")
             try await close()
             // Undo what the key has switched.
-            if [.problemsOnly, .follow, .allColumns].contains(entry.action) { await desk.press([entry.keys[0]]) }
-            if entry.action == .interval { await desk.run("refresh 1") }
-            if entry.action == .pause {
+            if [.problemsOnly, .follow, .allColumns].contains(action) { await desk.press([action.defaultKeys[0]]) }
+            if action == .interval { await desk.run("refresh 1") }
+            if action == .pause {
                 try await desk.wait(for: wasLive ? "a pause" : "the end of the pause") { $0.isLive != wasLive }
             }
             try await desk.press("z", until: "the present") { $0.isLive }
@@ -204,7 +204,7 @@ private struct Walk {
         }
         let receipt = desk.state.receipt
         #expect(receipt?.outcome == .accepted, "\(what): \(receipt?.text ?? "nothing was said")")
-        try await settle(entry.action, name)
+        try await settle(action, name)
     }
 
     /// The next key for a form: fills the next empty field that has an input, then presses the button.

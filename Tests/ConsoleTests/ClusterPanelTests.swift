@@ -168,7 +168,7 @@ func spreadLeaders() throws {
     }
     let queues = FailoverFixture.infos
     let reading = ClusterReading(queues: queues, queueCount: queues.count, nodes: state.monitor.clusterNodes)
-    _ = state.update(.reread(ticket, .success(ReadObject(.cluster(reading)))), at: state.now)
+    _ = state.update(.reread(ticket, .success(.rebalancing(reading))), at: state.now)
     let text = state.lines.joined(separator: "\n")
     #expect(text.contains("Spread leaders?"))
     #expect(text.contains("Quorum queues led now: warren1"))
@@ -263,7 +263,7 @@ func probe() throws {
         Issue.record("nothing was asked")
         return
     }
-    _ = state.update(.reread(ticket, .success(ReadObject(.canary))), at: state.now)
+    _ = state.update(.reread(ticket, .success(.startingProbe)), at: state.now)
     #expect(state.lines.contains { $0.contains("A quorum queue of this name is declared") })
     #expect(state.press([.tab, .enter]) == [.perform(.startProbe(canary))])
     var running = Fixture.monitor()

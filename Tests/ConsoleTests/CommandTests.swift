@@ -7,9 +7,9 @@ import Testing
 
 @Test("every action is a command by its name")
 func actionCommands() throws {
-    for entry in ActionTable.entries {
-        #expect(try Command.parse(entry.name) == .action(entry.action))
-        #expect(CommandTable.entries.count { $0.name == entry.name } == 1)
+    for action in Action.all {
+        #expect(try Command.parse(action.name) == .action(action))
+        #expect(CommandTable.entries.count { $0.name == action.name } == 1)
     }
 }
 

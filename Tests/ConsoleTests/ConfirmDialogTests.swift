@@ -14,11 +14,18 @@ private func queue(ready: Int?, unacked: Int? = 0, type: String? = "classic") ->
     return queue
 }
 
+/// What a purge of a queue would affect, as read at a time.
+private func radius(_ queue: QueueInfo, readAt time: Duration) -> BlastRadius {
+    var radius = BlastRadius.purging(queue)
+    radius.readAt = time
+    return radius
+}
+
 /// A purge dialog opened at 0 s whose reading came at 0.1 s.
-private func dialog(ready: Int?, mutation: Mutation? = nil, type: String? = "classic") -> ConfirmDialog {
+private func dialog(ready: Int?) -> ConfirmDialog {
     let id = QueueID(vhost: "/", name: "jobs")
-    var dialog = ConfirmDialog(mutation ?? .purgeQueue(id), at: .zero, ticket: Ticket(number: 1))
-    dialog.read(.success(BlastRadius(queue: queue(ready: ready, type: type), readAt: .milliseconds(100))))
+    var dialog = ConfirmDialog(.purgeQueue(id), at: .zero, ticket: Ticket(number: 1))
+    dialog.read(.success(radius(queue(ready: ready), readAt: .milliseconds(100))))
     return dialog
 }
 
@@ -61,7 +68,7 @@ func earlyTab() {
         let id = QueueID(vhost: "/", name: "jobs")
         var dialog = ConfirmDialog(.purgeQueue(id), at: .zero, ticket: Ticket(number: 1))
         #expect(press([.tab, .enter], in: &dialog) == .stays, "nothing was read yet")
-        dialog.read(.success(BlastRadius(queue: queue(ready: ready), readAt: .seconds(1))))
+        dialog.read(.success(radius(queue(ready: ready), readAt: .seconds(1))))
         #expect(dialog.focus == focus)
     }
 }
@@ -76,7 +83,7 @@ func openingKey() throws {
             return
         }
         #expect(id.target.name == "invoices")
-        _ = state.update(.reread(ticket, .success(ReadObject(queue(ready: 5)))), at: state.now)
+        _ = state.update(.reread(ticket, .success(.purging(queue(ready: 5)))), at: state.now)
         let effects = state.press(Array(repeating: key, count: 20))
         #expect(!effects.contains { if case .perform = $0 { true } else { false } })
         guard case .confirm? = state.dialog else {
@@ -90,7 +97,7 @@ func openingKey() throws {
 func pasteNeverConfirms() throws {
     var state = try Fixture.console()
     guard case .reread(let ticket, _) = try #require(state.press(["p"]).first) else { return }
-    _ = state.update(.reread(ticket, .success(ReadObject(queue(ready: 20_000)))), at: state.now)
+    _ = state.update(.reread(ticket, .success(.purging(queue(ready: 20_000)))), at: state.now)
     _ = state.press([.tab])
     let effects = state.update(.paste("invoices\n\t\n"), at: state.now + .seconds(1))
     #expect(effects == [])
@@ -130,9 +137,9 @@ func unknownCountsAsMany() {
     #expect(dialog(ready: nil).doubt == .unknown)
     var dialog = dialog(ready: 5)
     #expect(press([.tab], in: &dialog) == .stays)
-    dialog.read(.success(BlastRadius(queue: queue(ready: 50_000), readAt: .seconds(6))))
+    dialog.read(.success(radius(queue(ready: 50_000), readAt: .seconds(6))))
     #expect(press([.enter], in: &dialog) == .stays)
-    dialog.read(.success(BlastRadius(queue: queue(ready: 5), readAt: .seconds(12))))
+    dialog.read(.success(radius(queue(ready: 5), readAt: .seconds(12))))
     #expect(dialog.doubt == .much)
 }
 
@@ -140,7 +147,7 @@ func unknownCountsAsMany() {
 func unknownBecomesKnown() {
     var dialog = dialog(ready: nil)
     #expect(press([.tab, .tab, .enter], in: &dialog) == .stays)
-    dialog.read(.success(BlastRadius(queue: queue(ready: 3), readAt: .seconds(6))))
+    dialog.read(.success(radius(queue(ready: 3), readAt: .seconds(6))))
     #expect(dialog.doubt == nil && press([.enter], in: &dialog) == .confirmed)
 }
 
@@ -149,9 +156,9 @@ func rereading() {
     var dialog = dialog(ready: 5)
     let wanted = [5, 6, 7].map { dialog.wantsReading(at: .seconds($0), as: Ticket(number: $0)) }
     #expect(wanted == [false, true, false])
-    let radius = BlastRadius(queue: queue(ready: 28_412, unacked: 50), readAt: .seconds(3))
+    let radius = radius(queue(ready: 28_412, unacked: 50), readAt: .seconds(3))
     #expect(
-        radius.sentences(for: dialog.mutation, at: .seconds(6)) == [
+        radius.sentences(at: .seconds(6)) == [
             "28,412 ready will go (3.0s old).", "50 unacked stay with their consumers and may return.",
         ])
 }
@@ -170,19 +177,23 @@ func rereading() {
 func policyRadius(queues: [String], total: Int, counted: String) throws {
     let policy = try #require(Fixture.policies.last)
     let reading = PolicyReading(policy: policy, queues: queues, read: 9, total: total)
-    let radius = BlastRadius(.policy(reading), readAt: .seconds(3))
     let ends = "What it sets ends at once: max-length=100000 overflow=reject-publish."
     let next = queues.isEmpty ? [] : ["Another policy that matches counts instead, or none."]
-    #expect(radius.sentences(for: .clearPolicy(policy.id), at: .seconds(6)) == [counted, ends] + next)
+    #expect(reading.sentences(age: "3.0s old") == [counted, ends] + next)
 }
 
 @Test("a deletion may be bound to conditions for classic queues only")
 func conditions() {
     let delete = Mutation.deleteQueue(QueueID(vhost: "/", name: "jobs"), ifEmpty: false, ifUnused: false)
-    var classic = dialog(ready: 5, mutation: delete)
+    func dialog(type: String) -> ConfirmDialog {
+        var dialog = ConfirmDialog(delete, at: .zero, ticket: Ticket(number: 1))
+        dialog.read(.success(.deleting(queue(ready: 5, type: type), bindings: [])))
+        return dialog
+    }
+    var classic = dialog(type: "classic")
     #expect(press([.tab, .tab, " ", .tab, " ", .tab, .tab, .enter], in: &classic) == .confirmed)
     #expect(classic.mutation == .deleteQueue(delete.target, ifEmpty: true, ifUnused: true))
-    #expect(!dialog(ready: 5, mutation: delete, type: "quorum").offersConditions)
+    #expect(dialog(type: "quorum").options.isEmpty)
 }
 
 @Test("rows stay where they are while a dialog is open, and the dialog keeps its queue")
@@ -211,9 +222,9 @@ func lateAnswer() throws {
     var state = try Fixture.console()
     guard case .reread(let ticket, _) = try #require(state.press(["p"]).first) else { return }
     _ = state.press([.escape, "p"])
-    _ = state.update(.reread(ticket, .success(ReadObject(queue(ready: 5)))), at: state.now)
+    _ = state.update(.reread(ticket, .success(.purging(queue(ready: 5)))), at: state.now)
     guard case .confirm(let confirmation)? = state.dialog else { return }
-    #expect(confirmation.reading == .pending)
+    #expect(!confirmation.canConfirm)
 }
 
 @Test("a receipt says accepted unless the broker gave a count")

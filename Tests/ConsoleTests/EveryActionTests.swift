@@ -5,8 +5,7 @@ import Testing
 @testable import Console
 @testable import Monitor
 
-/// One check for each action, by its first key in the first place it applies. The switch is exhaustive: an action
-/// without a check does not compile.
+/// One check for each action, by its first key in the first place it applies. An action without a check fails.
 private struct ActionCheck {
     let action: Action
     var state: ConsoleState
@@ -14,10 +13,9 @@ private struct ActionCheck {
 
     init(_ action: Action) throws {
         self.action = action
-        let entry = try #require(ActionTable.entry(of: action))
-        key = entry.keys[0]
+        key = action.defaultKeys[0]
         state = try Fixture.console(columns: 120, rows: 40, monitor: Fixture.objects())
-        try go(to: entry.places.contains(.panel(.queues)) ? .panel(.queues) : entry.places[0])
+        try go(to: action.places.contains(.panel(.queues)) ? .panel(.queues) : action.places[0])
     }
 
     private mutating func go(to place: Place) throws {
@@ -42,7 +40,7 @@ private struct ActionCheck {
 
     mutating func check() throws {
         switch action {
-        case .show:
+        case _ where Panel.all.contains { action == .show($0) }:
             let effects = press(after: [action == .show(.queues) ? "1" : "2"])
             #expect(effects.contains(.show(state.panel.resources)) && action == .show(state.panel))
         case .up: checkRow(after: ["j", "j"], is: 1)
@@ -91,6 +89,7 @@ private struct ActionCheck {
         case .redraw: #expect(press() == [.redraw])
         case .suspend: #expect(press() == [.suspend])
         case .quit: #expect(press() == [.quit])
+        default: Issue.record("no check for \(action.name)")
         }
     }
 
@@ -227,7 +226,7 @@ private struct ActionCheck {
     }
 }
 
-@Test("every action does by its key what it is there for", arguments: ActionTable.entries.map(\.action))
+@Test("every action does by its key what it is there for", arguments: Action.all)
 private func everyAction(action: Action) throws {
     var check = try ActionCheck(action)
     try check.check()

@@ -155,7 +155,7 @@ func faultMenu() throws {
     }
     #expect(mutation == .inject(.node("warren2", .crash)))
     let reading = FailoverFixture.reading(state)
-    _ = state.update(.reread(ticket, .success(ReadObject(.cluster(reading)))), at: state.now)
+    _ = state.update(.reread(ticket, .success(.injecting(.node("warren2", .crash), reading))), at: state.now)
     let text = state.lines.joined(separator: "\n")
     #expect(text.contains("Crash node?"))
     #expect(text.contains("orders.eu, payments lose their leaders; other members take over."))
@@ -164,7 +164,7 @@ func faultMenu() throws {
     #expect(state.dialog == nil)
     effects = state.press(["f", .right, "c"])
     guard case .reread(let second, _)? = effects.first else { return }
-    _ = state.update(.reread(second, .success(ReadObject(.cluster(reading)))), at: state.now)
+    _ = state.update(.reread(second, .success(.injecting(.node("warren2", .crash), reading))), at: state.now)
     #expect(state.press([.tab, .enter]) == [.perform(.inject(.node("warren2", .crash)))])
 }
 
@@ -177,7 +177,7 @@ func slowLink() throws {
         return
     }
     let reading = FailoverFixture.reading(state)
-    _ = state.update(.reread(ticket, .success(ReadObject(.cluster(reading)))), at: state.now)
+    _ = state.update(.reread(ticket, .success(.injecting(fault, reading))), at: state.now)
     let text = state.lines.joined(separator: "\n")
     #expect(text.contains("No queue stops and none loses its leader."))
     #expect(text.contains("Confirms that need both nodes take 50 ms longer each way."))
@@ -271,7 +271,8 @@ func opensAfterFault() throws {
         Issue.record("nothing was read")
         return
     }
-    _ = state.update(.reread(ticket, .success(ReadObject(.cluster(FailoverFixture.reading(state))))), at: state.now)
+    _ = state.update(
+        .reread(ticket, .success(.injecting(.node("warren2", .crash), FailoverFixture.reading(state)))), at: state.now)
     let effects = state.press([.tab, .enter])
     #expect(state.panel == .failover && effects.contains(.show(Panel.failover.resources)))
     _ = state.press(["2"])

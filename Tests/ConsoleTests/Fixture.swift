@@ -1,5 +1,6 @@
 import Management
 import Terminal
+import Testing
 
 @testable import Console
 @testable import Monitor
@@ -146,4 +147,8 @@ extension ConsoleState {
         let frame = render()
         return (0..<frame.size.rows).map(frame.line)
     }
+}
+
+extension Action: CustomTestStringConvertible {
+    public var testDescription: String { name }
 }

@@ -16,29 +16,29 @@ func rebinding() throws {
         problems: []
         filter: n
         """, file: "keys.yaml")
-    #expect(map.entry(of: .purgeQueue)?.keys == ["X"])
-    #expect(map.entry(of: .deleteQueue)?.keys == [.control("x"), .delete])
-    #expect(map.entry(of: .help)?.keys == ["?", .function(2)])
-    #expect(map.entry(of: .problemsOnly)?.keys == [])
-    #expect(map.entry(of: .filter)?.keys == ["n"])
-    #expect(map.entry(for: "p", in: .panel(.queues)) == nil)
-    for entry in ActionTable.entries
-    where ![.purgeQueue, .deleteQueue, .help, .problemsOnly, .filter].contains(entry.action) {
-        #expect(map.entry(of: entry.action)?.keys == entry.keys)
+    #expect(map.keys(of: .purgeQueue) == ["X"])
+    #expect(map.keys(of: .deleteQueue) == [.control("x"), .delete])
+    #expect(map.keys(of: .help) == ["?", .function(2)])
+    #expect(map.keys(of: .problemsOnly) == [])
+    #expect(map.keys(of: .filter) == ["n"])
+    #expect(map.action(for: "p", in: .panel(.queues)) == nil)
+    for action in Action.all
+    where ![.purgeQueue, .deleteQueue, .help, .problemsOnly, .filter].contains(action) {
+        #expect(map.keys(of: action) == action.defaultKeys)
     }
 }
 
 @Test("keys may change places")
 func swappedKeys() throws {
     let map = try KeyFile.parse("declare: p\npurge: c\n", file: "keys.yaml")
-    #expect(map.entry(for: "p", in: .panel(.queues))?.action == .declareQueue)
-    #expect(map.entry(for: "c", in: .panel(.queues))?.action == .purgeQueue)
+    #expect(map.action(for: "p", in: .panel(.queues)) == .declareQueue)
+    #expect(map.action(for: "c", in: .panel(.queues)) == .purgeQueue)
 }
 
 @Test("an empty file leaves every key as it is", arguments: ["", "# nothing\n", "{}"])
 func emptyKeyFile(text: String) throws {
     let map = try KeyFile.parse(text, file: "keys.yaml")
-    #expect(map.entries.map(\.keys) == ActionTable.entries.map(\.keys))
+    #expect(Action.all.map(map.keys) == Action.all.map(\.defaultKeys))
 }
 
 @Test(
@@ -76,13 +76,13 @@ func keyFilePlaces() throws {
     try FileManager.default.createDirectory(at: folder.appending(path: "warren"), withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: folder) }
     let environment = ["XDG_CONFIG_HOME": folder.path]
-    #expect(try KeyMap.load(path: nil, environment: environment).entry(of: .pause)?.keys == ["z"])
+    #expect(try KeyMap.load(path: nil, environment: environment).keys(of: .pause) == ["z"])
     let own = folder.appending(path: "warren/keys.yaml")
     try "pause: Z".write(to: own, atomically: true, encoding: .utf8)
-    #expect(try KeyMap.load(path: nil, environment: environment).entry(of: .pause)?.keys == ["Z"])
+    #expect(try KeyMap.load(path: nil, environment: environment).keys(of: .pause) == ["Z"])
     let other = folder.appending(path: "other.yaml")
     try "pause: X".write(to: other, atomically: true, encoding: .utf8)
-    #expect(try KeyMap.load(path: other.path, environment: environment).entry(of: .pause)?.keys == ["X"])
+    #expect(try KeyMap.load(path: other.path, environment: environment).keys(of: .pause) == ["X"])
     #expect(throws: KeyFileErrors.self) { try KeyMap.load(path: folder.path + "/none.yaml", environment: [:]) }
     try Data([0xFF, 0xFE]).write(to: own)
     #expect {

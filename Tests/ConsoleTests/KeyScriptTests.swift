@@ -222,7 +222,7 @@ func purging() throws {
         Issue.record("the queue was not read again")
         return
     }
-    _ = state.update(.reread(ticket, .success(ReadObject(Fixture.stalled(ready: 990)))), at: state.now)
+    _ = state.update(.reread(ticket, .success(.purging(Fixture.stalled(ready: 990)))), at: state.now)
     #expect(state.lines.contains { $0.contains("990 ready will go (0.0s old, the broker counts every 5.0s).") })
     #expect(state.lines.contains { $0.contains("10 unacked stay with their consumers and may return.") })
     #expect(state.press([.tab, .enter]).first == .perform(.purgeQueue(id)))

@@ -59,7 +59,7 @@ struct MovingMessagesTests {
             }
         }
         queue.arguments = ["x-delivery-limit": .integer(-1)]
-        #expect(Looking(queue, EndpointCapabilities(product: .rabbitMQ, version: "4.0.5")).limit == nil)
+        #expect(RequeueEffect(queue, EndpointCapabilities(product: .rabbitMQ, version: "4.0.5")).limit == nil)
     }
 
     @Test("what cannot be moved is said in the form, and nothing is sent")
@@ -87,7 +87,7 @@ struct MovingMessagesTests {
     func background() throws {
         var state = try Fixture.console(monitor: Fixture.objects())
         let order = MoveOrder(from: Self.invoices, to: .queue("attic"), count: 9_000)
-        #expect(state.begin(order) == [.perform(.move(order))])
+        #expect(state.send(.move(order)) == [.perform(.move(order))])
         var tally = MoveTally()
         tally.moved = 4_500
         _ = state.update(.moving(tally), at: state.now + .seconds(3))
@@ -97,7 +97,7 @@ struct MovingMessagesTests {
         }
         _ = state.update(.trouble(String(repeating: "a long text of trouble ", count: 8)), at: state.now)
         #expect(state.lines.contains { $0.contains("── moving invoices → attic") }, "words of several lines leave it")
-        #expect(state.begin(order).isEmpty)
+        #expect(state.send(.move(order)).isEmpty)
         #expect(state.receipt?.text == "move: one from invoices is under way; S stops it")
 
         #expect(state.press(["S"]) == [.stopMove])
@@ -105,7 +105,7 @@ struct MovingMessagesTests {
         tally.foreign = 3
         tally.unsure = 40
         tally.problem = "the broker closed the connection"
-        _ = state.update(.performed(.move(order), .success(.moved(tally))), at: state.now)
+        _ = state.update(.performed(.move(order), .success(.moved(tally, by: order))), at: state.now)
         #expect(state.moving == nil)
         #expect(
             state.receipt

@@ -122,9 +122,9 @@ private let impossible = [
     arguments: impossible)
 private func greyed(_ case: Impossible) throws {
     var state = try `case`.state()
-    let entry = try #require(ActionTable.entry(of: `case`.action))
-    #expect(entry.places.contains(state.place))
-    #expect(!Footer(state, width: 1_000).left.contains { $0.label == entry.label })
+    let action = `case`.action
+    #expect(action.places.contains(state.place))
+    #expect(!Footer(state, width: 1_000).left.contains { $0.label == action.label })
 
     let barred = HelpScreen.lines(for: state, width: 190).compactMap {
         if case .item(_, let text, isBarred: true) = $0 { text } else { nil }
@@ -136,10 +136,10 @@ private func greyed(_ case: Impossible) throws {
     #expect(menu.lines.contains { $0.contains(`case`.reason) }, "\(menu.lines.joined(separator: "\n"))")
 
     var command = state
-    _ = command.press([":"] + entry.name.map { Key.character($0) })
+    _ = command.press([":"] + action.name.map { Key.character($0) })
     #expect(command.lines.contains { $0.contains(`case`.reason) })
 
-    let effects = state.press([entry.keys[0]])
+    let effects = state.press([action.defaultKeys[0]])
     #expect(state.dialog == nil && !effects.contains { if case .reread = $0 { true } else { false } })
     #expect(state.receipt?.text.contains(`case`.reason) == true, "\(state.receipt?.text ?? "no receipt")")
 }

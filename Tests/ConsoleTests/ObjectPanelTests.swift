@@ -168,13 +168,13 @@ func deleteExchange() throws {
         return
     }
     let exchange = try #require(Fixture.exchanges.first { $0.id == id })
-    _ = state.update(.reread(ticket, .success(ReadObject(.exchange(exchange, bindings: 3)))), at: state.now)
+    _ = state.update(.reread(ticket, .success(.deleting(exchange: exchange, bindings: 3))), at: state.now)
     #expect(state.lines.contains { $0.contains("3 bindings go with it") })
     #expect(state.lines.contains { $0.contains("820/s are published to it: their channels will be closed.") })
     #expect(state.press([.enter]).isEmpty, "the focus starts on Cancel")
     _ = state.press([.control("d")])
     guard case .confirm(let dialog)? = state.dialog else { return }
-    _ = state.update(.reread(dialog.ticket, .success(ReadObject(.exchange(exchange, bindings: 3)))), at: state.now)
+    _ = state.update(.reread(dialog.ticket, .success(.deleting(exchange: exchange, bindings: 3))), at: state.now)
     #expect(performed(state.press([.tab, .enter])) == .deleteExchange(id))
 }
 
@@ -214,10 +214,8 @@ func publishing() throws {
     for key in "hello" { _ = state.press([.character(key)]) }
     _ = state.press([.tab, .tab, .tab])
     for key in "a=1 b=x" { _ = state.press([.character(key)]) }
-    guard case .publish(let exchange, let message)? = performed(state.press([.enter, .enter])) else {
-        Issue.record("nothing was published")
-        return
-    }
+    let mutation = try #require(performed(state.press([.enter, .enter])))
+    let (exchange, message) = (mutation.target, try #require(mutation.request as? OutgoingMessage))
     #expect(exchange == ObjectID(vhost: "/", name: "") && message.routingKey == "invoices")
     #expect(message.payload == Array("hello".utf8))
     #expect(message.properties["headers"] == .object(["a": 1, "b": "x"]))
@@ -253,7 +251,7 @@ func closing() throws {
         return
     }
     #expect(mutation == .closeConnection(Fixture.peer, reason: "closed by hand"))
-    _ = state.update(.reread(ticket, .success(ReadObject(.connection(Fixture.connections[0])))), at: state.now)
+    _ = state.update(.reread(ticket, .success(.closing(Fixture.connections[0]))), at: state.now)
     #expect(state.lines.contains { $0.contains("The client of user orders loses 2 channels") })
     #expect(performed(state.press([.tab, .enter])) == mutation)
 }

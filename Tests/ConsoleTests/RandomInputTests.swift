@@ -70,7 +70,7 @@ func randomLines(seed: UInt64) {
     arguments: 0..<8 as Range<UInt64>)
 func randomKeys(seed: UInt64) throws {
     var dice = Dice(seed)
-    var keys: [Key] = ActionTable.entries.flatMap(\.keys)
+    var keys: [Key] = Action.all.flatMap(\.defaultKeys)
     keys += [.tab, .backTab, .delete, .left, .right, .home, .end, .insert, .control("w"), .control("u"), .function(9)]
     keys += "orders!~>=9 k\"".map(Key.character)
     var state = try Fixture.console(lock: Lock(name: "mq", isLoopback: false))

@@ -79,7 +79,7 @@ func rowsMoveAfterwards() throws {
                 Issue.record("no menu")
                 return
             }
-            let place = try #require(menu.entries.firstIndex { $0.action == .purgeQueue })
+            let place = try #require(menu.actions.firstIndex(of: .purgeQueue))
             _ = state.press(Array(repeating: .down, count: place))
         }
         _ = state.update(.monitor(Fixture.monitor { $0.queues.value?.items.reverse() }), at: state.now)
@@ -195,7 +195,7 @@ func confirmationAfterSleep() throws {
     let queue = Fixture.queue("invoices", "quorum", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
     func answer(_ effects: [Effect]) {
         for case .reread(let ticket, _) in effects {
-            _ = state.update(.reread(ticket, .success(ReadObject(queue))), at: state.now)
+            _ = state.update(.reread(ticket, .success(.purging(queue))), at: state.now)
         }
     }
     answer(state.press(["p"]))
@@ -235,7 +235,7 @@ func bulkTyped() throws {
     _ = state.press(["*", .control("d"), .tab, .tab])
     #expect(state.press([.enter]).isEmpty && state.dialog != nil)
     _ = state.press([.backTab, "9", .tab])
-    #expect(state.press([.enter]).contains { if case .perform(.deleteQueue) = $0 { true } else { false } })
+    #expect(sent(state.press([.enter])).map(\.words.verb) == ["delete"])
 }
 
 @Test("a deleted queue is declared again with its settings and bindings")
@@ -243,14 +243,13 @@ func undo() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
     _ = state.press(["u"])
     #expect(state.lines[22].contains("no single queue was deleted here"))
-    guard case .reread(let ticket, let delete)? = state.press([.control("d")]).first else { return }
+    guard case .reread(let ticket, _)? = state.press([.control("d")]).first else { return }
     var queue = Fixture.queue("invoices", "quorum", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
     queue.arguments = ["x-max-length": 50_000]
-    var read = ReadObject(queue)
     let binding = BindingInfo(vhost: "/", source: "orders", destination: "invoices", routingKey: "k")
-    read.bindings = [BindingInfo(vhost: "/", source: "", destination: "invoices", routingKey: "invoices"), binding]
-    _ = state.update(.reread(ticket, .success(read)), at: state.now)
-    _ = state.press([.tab, .enter])
+    let bindings = [BindingInfo(vhost: "/", source: "", destination: "invoices", routingKey: "invoices"), binding]
+    _ = state.update(.reread(ticket, .success(.deleting(queue, bindings: bindings))), at: state.now)
+    let delete = try #require(sent(state.press([.tab, .enter])).first)
     _ = state.update(.performed(delete, .success(.accepted)), at: state.now)
     #expect(state.lines[22].contains("u declares it again"))
     _ = state.press(["u"])
@@ -266,7 +265,7 @@ func undoRefused() throws {
     var queue = Fixture.queue("invoices", "classic", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
     queue.arguments = ["x-max-length": 50_000]
     let bindings = ["a", "b"].map { BindingInfo(vhost: "/", source: "x", destination: "invoices", routingKey: $0) }
-    state.deleted = [DeletedQueue(queue: queue, bindings: bindings)]
+    state.undoable = [.declaring(queue, bindings: bindings)]
     _ = state.press(["u"])
     let declare = try #require(sent(state.press([.tab, .enter])).first)
     let refusal = EndpointError.refused("declaring queue 'invoices'", reason: "inequivalent arg 'x-queue-type'")
@@ -279,7 +278,7 @@ func undoStopped() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
     let queue = Fixture.queue("invoices", "classic", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
     let bindings = ["a", "b"].map { BindingInfo(vhost: "/", source: "x", destination: "invoices", routingKey: $0) }
-    state.deleted = [DeletedQueue(queue: queue, bindings: bindings)]
+    state.undoable = [.declaring(queue, bindings: bindings)]
     _ = state.press(["u"])
     let declare = try #require(sent(state.press([.tab, .enter])).first)
     _ = state.press([.escape])
@@ -294,20 +293,20 @@ func undoWithoutType() {
         var queue = Fixture.queue("mail", "classic", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
         queue.arguments = arguments
         let declare = Mutation.declareQueue(queue.id, QueueSettings(arguments: arguments))
-        #expect(DeletedQueue(queue: queue, bindings: []).restoring == [declare])
+        #expect(Undo.declaring(queue, bindings: []).steps == [declare])
     }
 }
 
 @Test("a queue that could not be declared again can be declared once more")
 func undoAgain() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
-    guard case .reread(let ticket, let delete)? = state.press([.control("d")]).first else {
+    guard case .reread(let ticket, _)? = state.press([.control("d")]).first else {
         Issue.record("the queue was not read again")
         return
     }
     let queue = Fixture.queue("invoices", "quorum", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
-    _ = state.update(.reread(ticket, .success(ReadObject(queue))), at: state.now)
-    _ = state.press([.tab, .enter])
+    _ = state.update(.reread(ticket, .success(.deleting(queue, bindings: []))), at: state.now)
+    let delete = try #require(sent(state.press([.tab, .enter])).first)
     _ = state.update(.performed(delete, .success(.accepted)), at: state.now)
     for result in [Result<MutationResult, EndpointError>.failure(.throttled(retryAfter: nil)), .success(.accepted)] {
         _ = state.press(["u"])

@@ -1,86 +1,113 @@
-/// Something the user can do with a key.
-enum Action: Hashable, Sendable {
-    /// Opens a panel.
-    case show(Panel)
-    // Moving.
-    case up, down, pageUp, pageDown, first, last
-    case columnsLeft, columnsRight
-    case open, back
-    case nextPane, previousPane
-    // Arranging a list.
-    case filter, problemsOnly
-    case sortMenu, sortLeft, sortRight, sortInvert
-    case allColumns, follow, tree
-    case allVhosts, pickVhost
-    // Changing the broker.
-    case declareQueue, purgeQueue, deleteQueue, undo
-    case declareExchange, deleteExchange
-    case bind, unbind, publish
-    case getMessages, move, stopMove
-    case closeConnection
-    case setPolicy, clearPolicy
-    case addReplica, removeReplica, transferLeader, rebalance
-    // Marks.
-    case mark, markRange, markAll, invertMarks
-    // Injecting faults into a cluster, and watching it.
-    case faultMenu, restartNode, watch, probe
-    // Time.
-    case pause, refresh, interval, past, future
-    // Copying and exporting.
-    case copy, export
-    // The console itself.
-    case actions, lastView
-    case command, help, nextTheme, redraw, suspend, quit
+import Terminal
+
+/// Something the user can do with a key or a command: its keys, texts, conditions and code. The footer, the help, the
+/// menu and the commands are derived from the actions.
+///
+/// A panel declares its own actions in its folder. Two actions are equal if their names are.
+struct Action: Sendable {
+    /// Its name in key files and commands.
+    let name: String
+    /// Its keys unless the key file names others; the first one is shown.
+    let defaultKeys: [Key]
+    /// One or two words, for the footer.
+    let label: String
+    /// One line, for the help.
+    let description: String
+    /// Where it applies, besides the panels that name it.
+    var scope = Scope.panelsThatNameIt
+    /// The heading under which the help lists it.
+    let group: Group
+    /// Whether it changes the broker: a read-only console refuses it.
+    var isDangerous = false
+    /// Whether a row must be selected.
+    var needsSelection = false
+    /// Further conditions. If one is not met, the action is grey and its key tells why.
+    var needs: [Need] = []
+    /// Its place in the footer, the smallest first; `nil` keeps it out.
+    var footerRank: Int?
+    /// The panels whose objects its command takes by name: `:purge orders.eu`.
+    var naming = Naming.none
+    /// How it moves a selection; nil if it moves none.
+    var step: Step?
+    /// Does it. ``ConsoleState/perform(_:)`` has checked the conditions before.
+    let run: @Sendable (inout ConsoleState) -> [Effect]
+
+    /// The places of an action that is not a panel's own.
+    enum Scope { case panelsThatNameIt, everywhere, lists, details, listsAndDetails }
+
+    /// Which objects a command can name.
+    enum Naming {
+        case none
+        /// The command opens the object, then runs the action on it.
+        case target
+        /// The command only opens an object of this panel.
+        case object(of: Panel)
+    }
+
+    /// The headings of the help.
+    enum Group: String, CaseIterable, Sendable {
+        case view = "View"
+        case move = "Move"
+        case list = "List"
+        case change = "Change the broker"
+        case console = "Console"
+    }
+
+    /// A movement of the selection.
+    enum Step {
+        case up, down, pageUp, pageDown, first, last
+
+        /// The number of lines in a window of some height; negative for up.
+        func lines(height: Int) -> Int {
+            switch self {
+            case .up: -1
+            case .down: 1
+            case .pageUp: -max(1, height - 1)
+            case .pageDown: max(1, height - 1)
+            case .first: -Int(Int32.max)
+            case .last: Int(Int32.max)
+            }
+        }
+    }
+}
+
+extension Action: Hashable {
+    static func == (left: Action, right: Action) -> Bool { left.name == right.name }
+
+    func hash(into hasher: inout Hasher) { hasher.combine(name) }
 }
 
 extension Action {
-    /// By how many lines it moves a selection, in a window of some height; nil for an action that moves none.
-    func step(height: Int) -> Int? {
-        let page = max(1, height - 1)
-        return switch self {
-        case .up: -1
-        case .down: 1
-        case .pageUp: -page
-        case .pageDown: page
-        case .first: -Int(Int32.max)
-        case .last: Int(Int32.max)
-        default: nil
-        }
-    }
-}
+    /// Every action, once.
+    static let all: [Action] = {
+        var seen: Set<Action> = []
+        return Place.all.flatMap(\.actions).filter { seen.insert($0).inserted }
+    }()
 
-/// Where an action applies. A key may mean something else in another place.
-enum Place: Hashable, Sendable {
-    /// A panel.
-    case panel(Panel)
-    /// One object of a panel's list.
-    case detail(Panel)
+    /// The action with a name.
+    static func named(_ name: String) -> Action? { all.first { $0.name == name } }
 
-    /// Every place, in the order of the panels.
-    static let all = Panel.all.flatMap { panel -> [Place] in
-        panel.listing == nil ? [.panel(panel)] : [.panel(panel), .detail(panel)]
-    }
-    static let lists = all.filter(\.isList)
-    static let details = all.filter(\.isDetail)
-
-    /// Whether it is a list.
-    var isList: Bool { if case .panel(let panel) = self { panel.listing != nil } else { false } }
-    /// Whether it is one object.
-    var isDetail: Bool { if case .detail = self { true } else { false } }
-
-    /// Whether an action is one of those that the panel adds to the common ones.
-    func offers(_ action: Action) -> Bool {
-        switch self {
-        case .panel(let panel): (panel.actions.both + panel.actions.list).contains(action)
-        case .detail(let panel): (panel.actions.both + panel.actions.detail).contains(action)
-        }
+    /// The action that opens a panel.
+    static func show(_ panel: Panel) -> Action {
+        Action(
+            name: panel.name, defaultKeys: [panel.key], label: panel.name, description: panel.summary,
+            scope: .everywhere, group: .view, needs: panel.needs, footerRank: 9,
+            naming: panel.listing == nil ? .none : .object(of: panel),
+            run: { state in
+                state[panel].opened = nil
+                return state.show(panel)
+            })
     }
 
-    /// Its name for a person.
-    var title: String {
-        switch self {
-        case .panel(let panel): panel.name.prefix(1).uppercased() + panel.name.dropFirst()
-        case .detail(let panel): "One \(panel.noun ?? "")"
+    /// Where it applies.
+    var places: [Place] { Place.all.filter { $0.offers(self) } }
+
+    /// The panels whose objects its command takes by name.
+    var namedIn: [Panel] {
+        switch naming {
+        case .none: []
+        case .target: Panel.all.filter { Place.detail($0).offers(self) }
+        case .object(let panel): [panel]
         }
     }
 }

@@ -17,7 +17,7 @@ public enum ConsoleEvent: Sendable {
     /// The monitor has a new state.
     case monitor(MonitorState)
     /// The object of a change was read again, for the confirmation.
-    case reread(Ticket, Result<ReadObject, EndpointError>)
+    case reread(Ticket, Result<BlastRadius, EndpointError>)
     /// A change has ended.
     case performed(Mutation, Result<MutationResult, EndpointError>)
     /// The progress of the running move.

@@ -146,7 +146,7 @@ private struct Session {
         case .perform(let mutation):
             pendingChanges += 1
             let task = perform(mutation, shownAs: state.monitor.endpoint)
-            if case .move = mutation { move = task }
+            if mutation.isStoppable { move = task }
         case .stopMove: move?.cancel()
         case .copy(let text):
             update(
@@ -190,7 +190,8 @@ private struct Session {
     /// endpoint in use is no longer the one shown.
     private func perform(_ mutation: Mutation, shownAs address: String) -> Task<Void, Never>? {
         let (endpoint, mailbox, log) = (client.endpoint, mailbox, actionLog)
-        let (client, probe, mover) = (client, probe, mover)
+        let context = Mutation.Context(
+            endpoint: endpoint, monitor: client, probe: probe, mover: mover, report: { mailbox.post(.moving($0)) })
         guard endpoint.address == address else {
             let reason = "another endpoint answers now"
             mailbox.post(.performed(mutation, .failure(.notBegun("it", reason: reason))))
@@ -204,23 +205,7 @@ private struct Session {
                 mailbox.post(.performed(mutation, .failure(.notBegun("it", reason: reason))))
                 return
             }
-            let result: Result<MutationResult, EndpointError>
-            do throws(EndpointError) {
-                switch mutation {
-                case .startProbe(let queue) where probe != nil:
-                    await client.probe(probe, on: queue)
-                    result = .success(.accepted)
-                case .stopProbe:
-                    await client.probe(nil, on: nil)
-                    result = .success(.accepted)
-                case .move(let order):
-                    guard let mover else { throw .notBegun("the move", reason: "no AMQP address is known") }
-                    result = .success(.moved(try await mover.move(order, at: endpoint) { mailbox.post(.moving($0)) }))
-                default: result = .success(try await mutation.perform(on: endpoint))
-                }
-            } catch {
-                result = .failure(error)
-            }
+            let result = await mutation.run(context)
             let record = ActionRecord(mutation, endpoint: endpoint.address, time: Date(), result: result)
             do {
                 try log.append(record)

@@ -35,8 +35,8 @@ public struct ConsoleState: Sendable {
     var lossLine: Receipt?
     /// The nodes into which this console injected faults.
     var hurtHere: Set<String> = []
-    /// Whether the timeline is polled because the user is choosing a fault.
-    var watchesForFault = false
+    /// What is polled for the open dialog.
+    var dialogResources: Set<Resource.Kind> = []
     var dialog: Dialog?
     /// When ctrl-c was pressed; nil if another key followed.
     var interruptedAt: Duration?
@@ -47,10 +47,8 @@ public struct ConsoleState: Sendable {
     var bulkRun: BulkRun?
     /// The running move of messages.
     var moving: MoveUnderWay?
-    /// The queue that is being deleted.
-    var deleting: DeletedQueue?
-    /// Queues deleted from this console, the last one at the end, to declare them again.
-    var deleted: [DeletedQueue] = []
+    /// The changes of this console that can be undone, the last one at the end.
+    var undoable: [Undo] = []
     /// Messages that were read and wait until no dialog is open.
     var unseenMessages: [MessagesView] = []
     /// The commands typed so far.
@@ -118,42 +116,11 @@ public struct ConsoleState: Sendable {
     /// The details to request for the open object; nil if it needs none.
     var wantedDetail: DetailTarget? { list.opened.flatMap { panel.request($0, self) } }
 
-    /// The open or selected queue as it was last read: in the list, or by itself if that is newer or the queue is not
-    /// listed.
-    var knownQueue: QueueInfo? {
-        guard let id = targetQueue, var queue = readQueue(id) else { return nil }
-        if let detail = monitor.detail.value, detail.target == .quorumQueue(id) { queue.follow(detail.replicas) }
-        return queue
-    }
-
-    /// The same queue with what its figures mean.
-    var targetRow: QueueRow? { knownQueue.map { QueueRow($0, seen: monitor.history.queue($0.id)) } }
-
-    private func readQueue(_ id: QueueID) -> QueueInfo? {
-        let row = queues.selection?.id == id ? queues.selectedRow : queues.rows.first { $0.ref.id == id }
-        guard let detail = monitor.queue.value, detail.id == id else { return row?.queue }
-        if let row, let (listed, detailed) = both(monitor.queues.sampledAt, monitor.queue.sampledAt), listed > detailed
-        {
-            return row.queue
-        }
-        return detail
-    }
-
     /// Whether the broker runs in this process, so that quitting ends it.
     var isEmbedded: Bool { monitor.capabilities?.isEmbedded == true }
 
     mutating func nextTicket() -> Ticket {
         lastTicket += 1
         return Ticket(number: lastTicket)
-    }
-}
-
-extension QueueInfo {
-    /// Takes the members from their own state: RabbitMQ (4.3.6) still reports a leader that was removed.
-    fileprivate mutating func follow(_ replicas: [ReplicaStatus]) {
-        guard !replicas.isEmpty else { return }
-        members = replicas.map(\.node)
-        online = online?.filter { members?.contains($0) == true }
-        leader = replicas.first { $0.state == "leader" }?.node ?? leader
     }
 }

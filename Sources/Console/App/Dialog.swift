@@ -1,4 +1,5 @@
 import Management
+import Monitor
 import Terminal
 
 /// A dialog over a panel. It receives the keys.
@@ -31,6 +32,15 @@ enum Dialog: Sendable {
     /// For this long after it has appeared, a dialog cannot be confirmed: the user has not read it yet, and the key
     /// that opened it may still repeat. Keys that type, choose or move work at once.
     static let unseenTime: Duration = .milliseconds(300)
+
+    /// What the monitor must poll while it is open.
+    var resources: Set<Resource.Kind> {
+        switch self {
+        case .fault: FaultMenu.resources
+        case .confirm(let confirmation): confirmation.mutation.resources
+        default: []
+        }
+    }
 
     /// Whether the rows stand still while it is open. Not for the filter: the user wants to see its effect on the rows.
     var freezesRows: Bool {

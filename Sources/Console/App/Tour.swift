@@ -15,7 +15,7 @@ enum Tour: Int, CaseIterable, Sendable {
     func text(_ state: ConsoleState) -> String {
         func key(_ action: Action) -> String { state.keyName(of: action) }
         if self == .crash || self == .restart, case .confirm(let question)? = state.dialog {
-            return "press tab, then enter, to \(question.mutation.verb) \(question.mutation.title)"
+            return "press tab, then enter, to \(question.mutation.words.verb) \(question.mutation.words.title)"
         }
         if self == .crash, case .fault(let menu)? = state.dialog { return "press c to crash \(menu.node.name)" }
         return switch self {

@@ -6,77 +6,30 @@ extension ConsoleState {
     /// The refresh intervals to choose from, seconds.
     private static let intervals: [Duration] = [1, 2, 5, 10, 30].map(Duration.seconds)
 
-    /// Performs an action while no dialog is open.
-    mutating func perform(_ entry: ActionTable.Entry) -> [Effect] {
-        if let reason = barred(entry) {
-            receipt = .note("\(entry.label): \(reason)")
+    /// Performs an action while no dialog is open. If it is not possible here and now, the receipt says why.
+    mutating func perform(_ action: Action) -> [Effect] {
+        if let reason = refusal(of: action) {
+            receipt = .note("\(action.label): \(reason)")
             return []
         }
-        if let effects = panel.perform(&self, entry.action) { return effects }
-        switch entry.action {
-        case .show(let panel):
-            self[panel].opened = nil
-            return show(panel)
-        case .up, .down, .pageUp, .pageDown, .first, .last: return move(entry.action)
-        case .columnsLeft, .columnsRight: scrollColumns(entry.action == .columnsRight ? 1 : -1)
-        case .open: return openSelected()
-        case .nextPane: turnPane(1)
-        case .previousPane: turnPane(-1)
-        case .back: return back()
-        case .filter: dialog = .filter(TextField(text: list.filter))
-        case .problemsOnly:
-            list.problemsOnly.toggle()
-            arrive()
-        case .allColumns:
-            showsAllColumns.toggle()
-            receipt = .note(showsAllColumns ? "all columns; ←→ scroll them" : "the columns that fit, by importance")
-        case .follow: toggleFollowing()
-        case .tree: return showTree()
-        case .sortMenu: dialog = .sort(SortMenu(self))
-        case .sortLeft: return sort(towards: -1)
-        case .sortRight: return sort(towards: 1)
-        case .sortInvert: return invertSort()
-        case .pickVhost: dialog = .vhosts(VhostMenu(vhosts, current: pageRequest.vhost))
-        case .allVhosts: return pick(vhost: nil)
-        case .declareQueue:
-            let vhost = pageRequest.vhost ?? queues.selection?.id.vhost ?? "/"
-            dialog = .form(
-                .declareQueue(
-                    vhost: vhost, among: monitor.vhosts.value ?? [], endpoint: monitor.capabilities, at: now))
-        case .purgeQueue:
-            if list.opened == nil, !list.marks.isEmpty {
-                askBulk("purge", .purgeQueue) { .purgeQueue($0) }
-                return []
-            }
-            return confirm { .purgeQueue($0) }
-        case .deleteQueue:
-            if list.opened == nil, !list.marks.isEmpty {
-                askBulk("delete", .deleteQueue) { .deleteQueue($0, ifEmpty: false, ifUnused: false) }
-                return []
-            }
-            return confirm { .deleteQueue($0, ifEmpty: false, ifUnused: false) }
-        case .mark, .markRange, .markAll, .invertMarks: return mark(entry.action)
-        case .undo: askUndo()
-        case .faultMenu, .restartNode, .watch, .probe, .rebalance: return disturb(entry.action)
-        case .addReplica, .removeReplica, .transferLeader: return changeReplicas(entry.action)
-        case .declareExchange, .deleteExchange, .bind, .unbind, .publish, .getMessages, .move, .closeConnection,
-            .setPolicy, .clearPolicy:
-            return change(entry.action)
-        case .pause, .past, .future: return turnTime(entry.action)
-        case .stopMove: return stopMove()
-        case .copy: return copyName()
-        case .export: return export()
-        case .refresh: return [.refresh]
-        case .interval: return [nextInterval()]
-        case .actions: dialog = .actions(ActionMenu(self))
-        case .lastView: if let lastPanel { return show(lastPanel) }
-        case .command: dialog = .command(CommandPrompt(history: commandHistory))
-        case .help: dialog = .help(top: 0)
-        case .nextTheme: nextTheme()
-        case .redraw: return [.redraw]
-        case .suspend: return leave(.suspend)
-        case .quit: return leave(.quit)
-        }
+        return panel.perform(&self, action) ?? action.run(&self)
+    }
+
+    /// The selected or open object if it is of a kind, such as `ObjectRef.exchange`.
+    func target(as kind: (ObjectID) -> ObjectRef) -> ObjectID? {
+        list.target.flatMap { $0 == kind($0.id) ? $0.id : nil }
+    }
+
+    /// Runs an action on an object, and keeps its row selected. Without an object, the receipt says so.
+    mutating func act<Object>(on object: Object?, _ body: (inout ConsoleState, Object) -> [Effect]) -> [Effect] {
+        guard let object else { return refuse("This action does not work on the selected row.") }
+        list.keepSelection()
+        return body(&self, object)
+    }
+
+    /// Opens a form.
+    mutating func open(_ form: Form) -> [Effect] {
+        dialog = .form(form)
         return []
     }
 
@@ -99,7 +52,7 @@ extension ConsoleState {
     }
 
     /// Holds the selected row at its line, or lets it move with the others.
-    private mutating func toggleFollowing() {
+    mutating func toggleFollowing() {
         list.keepSelection()
         list.window.holdsLine.toggle()
         receipt = .note(
@@ -130,26 +83,19 @@ extension ConsoleState {
     }
 
     /// Opens the dialog that confirms a change, and reads the object of the change again.
-    private mutating func confirm(_ mutation: (QueueID) -> Mutation) -> [Effect] {
-        guard let id = targetQueue else { return [] }
-        list.keepSelection()
-        return confirm(mutation(id))
-    }
-
-    /// Opens the dialog that confirms a change, and reads the object of the change again.
     mutating func confirm(_ mutation: Mutation) -> [Effect] {
         let ticket = nextTicket()
         dialog = .confirm(ConfirmDialog(mutation, at: now, ticket: ticket))
         return [.reread(ticket, mutation)]
     }
 
-    private mutating func nextInterval() -> Effect {
+    mutating func nextInterval() -> Effect {
         let next = Self.intervals.first { $0 > monitor.interval } ?? Self.intervals[0]
         receipt = .note("refresh every \(Figures.age(next)), lists of a remote broker at most every 5 s")
         return .setInterval(next)
     }
 
-    private mutating func nextTheme() {
+    mutating func nextTheme() {
         guard let next = settings.themes.theme(after: theme.name) else { return }
         theme = next
         receipt = .note("theme \(next.name)")

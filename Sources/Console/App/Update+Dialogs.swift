@@ -2,25 +2,18 @@ import Management
 import Terminal
 
 extension ConsoleState {
-    /// Handles a key: in the open dialog, else by the action table.
+    /// Handles a key: in the open dialog, else by its action.
     mutating func press(_ key: Key) -> [Effect] {
         if isSecondInterrupt(key) { return [.quit] }
+        let action = settings.keys.action(for: key, in: place)
         guard !isTooSmall else {
             // The user sees nothing, so only leaving and redrawing are possible.
-            guard let entry = settings.keys.entry(for: key, in: .panel(.overview)) else { return [] }
-            switch entry.action {
-            case .suspend, .redraw: return perform(entry)
-            case .quit where lossOnQuit == nil: return [.quit]
-            default: return []
-            }
+            if action == .quit, lossOnQuit == nil { return [.quit] }
+            guard let action, action == .suspend || action == .redraw else { return [] }
+            return perform(action)
         }
-        guard let dialog else {
-            guard let entry = settings.keys.entry(for: key, in: place) else { return [] }
-            return perform(entry)
-        }
-        if let entry = settings.keys.entry(for: key, in: place), entry.action == .redraw {
-            return perform(entry)
-        }
+        guard let dialog else { return action.map { perform($0) } ?? [] }
+        if action == .redraw { return perform(.redraw) }
         switch dialog {
         case .help(let top): pressInHelp(key, top: top)
         case .confirm(let confirmation): return press(key, in: confirmation)
@@ -41,7 +34,7 @@ extension ConsoleState {
     /// Records a ctrl-c, and returns whether it follows another one. The second always quits.
     private mutating func isSecondInterrupt(_ key: Key) -> Bool {
         let isInterrupt =
-            key == .control("c") && (dialog != nil || settings.keys.entry(for: key, in: place)?.action == .quit)
+            key == .control("c") && (dialog != nil || settings.keys.action(for: key, in: place) == .quit)
         defer { interruptedAt = isInterrupt ? now : nil }
         guard isInterrupt, let interruptedAt else { return false }
         // While the question that the first ctrl-c opened is on the screen, there is no time limit for the second.
@@ -79,33 +72,39 @@ extension ConsoleState {
         case .stays: dialog = .confirm(confirmation)
         case .cancelled:
             closeDialog()
-            receipt = .note("\(confirmation.mutation.verb) \(confirmation.mutation.title): cancelled")
+            receipt = .note("\(confirmation.mutation.words.verb) \(confirmation.mutation.words.title): cancelled")
         case .confirmed:
-            remember(confirmation)
-            return send(confirmation.mutation)
+            return send(confirmation.confirmed)
         }
         return []
     }
 
-    /// Keeps the queue and its bindings, as read for the confirmation, so that the deletion can be undone.
-    private mutating func remember(_ confirmation: ConfirmDialog) {
-        guard case .deleteQueue = confirmation.mutation, case .known(let radius) = confirmation.reading,
-            let queue = radius.queue
-        else { return }
-        deleting = DeletedQueue(queue: queue, bindings: radius.bindings)
-    }
-
+    /// Sends a change that the user has confirmed.
     mutating func send(_ mutation: Mutation) -> [Effect] {
         closeDialog()
         // Check again before sending: the console may be read-only, or the lock may have closed while the dialog was
         // open.
         if let refusal = gate.refusal(at: now) {
-            receipt = .note("\(mutation.verb): \(refusal)")
+            receipt = .note("\(mutation.words.verb): \(refusal)")
             return []
         }
-        if case .move(let order) = mutation { return begin(order) }
+        if let refusal = mutation.refusal(self) {
+            receipt = .note(refusal)
+            return []
+        }
         receipt = .pending(mutation)
-        return opens(before: mutation) + [.perform(mutation)]
+        return mutation.willStart(&self) + [.perform(mutation)]
+    }
+
+    /// Handles a key in a form.
+    private mutating func press(_ key: Key, in form: Form) -> [Effect] {
+        var form = form
+        switch form.press(key, at: now) {
+        case .stays: dialog = .form(form)
+        case .cancelled: closeDialog()
+        case .sent(let mutation): return send(mutation)
+        }
+        return []
     }
 
     private mutating func press(_ key: Key, in menu: SortMenu) -> [Effect] {
@@ -136,11 +135,11 @@ extension ConsoleState {
         case .pageUp: menu.go(to: menu.cursor - 10)
         case .pageDown: menu.go(to: menu.cursor + 10)
         case .home, "g": menu.go(to: 0)
-        case .end, "G": menu.go(to: menu.entries.count)
+        case .end, "G": menu.go(to: menu.actions.count)
         case .enter:
             // The action is about the row that the user sees selected, so the rows move only afterwards.
             dialog = nil
-            let effects = menu.entries.indices.contains(menu.cursor) ? perform(menu.entries[menu.cursor]) : []
+            let effects = menu.actions.indices.contains(menu.cursor) ? perform(menu.actions[menu.cursor]) : []
             arrive()
             return effects
         case .escape, "q", .control("c"):

@@ -14,11 +14,6 @@ extension ConsoleState {
         }
     }
 
-    private mutating func perform(_ action: Action) -> [Effect] {
-        guard let entry = settings.keys.entry(of: action), entry.places.contains(place) else { return [] }
-        return perform(entry)
-    }
-
     private mutating func click(column: Int, row: Int) -> [Effect] {
         if row == ChromeLayout(size).tabs {
             guard let panel = Chrome.tab(at: column, of: self) else { return [] }

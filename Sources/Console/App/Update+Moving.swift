@@ -7,12 +7,12 @@ extension ConsoleState {
     /// The lines of the open detail in which the keys move.
     var detailLines: [ObjectDetail.Line] { list.opened.flatMap { panel.detail($0, self) }?.lines ?? [] }
 
-    mutating func move(_ action: Action) -> [Effect] {
+    mutating func move(_ step: Action.Step) -> [Effect] {
         guard place.isDetail else {
-            return moveInList(by: action.step(height: ListLayout(size).rowCount) ?? 0)
+            return moveInList(by: step.lines(height: ListLayout(size).rowCount))
         }
         let height = panel.detailHeight(self)
-        list.detail.move(by: action.step(height: height) ?? 0, in: detailLines, height: height)
+        list.detail.move(by: step.lines(height: height), in: detailLines, height: height)
         return []
     }
 

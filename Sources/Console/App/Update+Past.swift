@@ -42,13 +42,4 @@ extension ConsoleState {
         return true
     }
 
-    /// Pauses, resumes, or goes back or forward in time.
-    mutating func turnTime(_ action: Action) -> [Effect] {
-        switch action {
-        case .past: travel(-1)
-        case .future: travel(1)
-        default: return leavePast() ? [] : [.pause(!monitor.isPaused)]
-        }
-        return []
-    }
 }

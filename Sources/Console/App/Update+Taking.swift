@@ -23,9 +23,4 @@ extension ConsoleState {
         return [.export(table)]
     }
 
-    /// Opens the tree of bindings: from the open exchange on, or of all exchanges.
-    mutating func showTree() -> [Effect] {
-        list.open(.tree(from: place.isDetail ? targetExchange : nil))
-        return []
-    }
 }

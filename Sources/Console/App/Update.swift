@@ -75,7 +75,7 @@ extension ConsoleState {
     private mutating func settle() -> [Effect] {
         if dialog == nil, !unseenMessages.isEmpty { dialog = .messages(unseenMessages.removeFirst()) }
         followLoss()
-        var effects = followFaultDialog()
+        var effects = followDialog()
         list.settleWindow(height: ListLayout(size).rowCount)
         if wantedDetail != detailOpened {
             detailOpened = wantedDetail
@@ -97,55 +97,43 @@ extension ConsoleState {
         return effects
     }
 
+    /// Polls what the open dialog needs besides the panel's resources.
+    private mutating func followDialog() -> [Effect] {
+        let wanted = dialog?.resources ?? []
+        guard wanted != dialogResources else { return [] }
+        let changed = wanted.symmetricDifference(dialogResources)
+        dialogResources = wanted
+        return changed.isSubset(of: panel.resources) ? [] : [.show(panel.resources.union(wanted))]
+    }
+
     // MARK: Answers
 
-    private mutating func reread(_ ticket: Ticket, _ result: Result<ReadObject, EndpointError>) {
+    private mutating func reread(_ ticket: Ticket, _ result: Result<BlastRadius, EndpointError>) {
         guard case .confirm(var confirmation) = dialog, confirmation.ticket == ticket else { return }
         let interval = monitor.capabilities?.statisticsInterval ?? .zero
         confirmation.read(
-            result.map { read in
-                var radius = BlastRadius(read.object, readAt: now, statisticsInterval: interval)
-                radius.bindings = read.bindings
+            result.map { radius in
+                var radius = radius
+                (radius.readAt, radius.statisticsInterval) = (now, interval)
                 return radius
             })
         dialog = .confirm(confirmation)
     }
 
     private mutating func performed(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>) -> [Effect] {
-        let wasStopped = moving?.isStopping == true
-        if case .move = mutation {
-            moving = nil
-        } else if bulkRun?.sent == mutation {
+        if bulkRun?.sent == mutation {
             bulkRun?.took(result)
-            // The queue exists again with its bindings, so there is nothing left to undo.
-            if let run = bulkRun, run.done == run.total {
-                switch (mutation, result) {
-                case (.declareQueue, .success), (.bind, _): deleted.removeAll { $0.queue.id == mutation.target }
-                default: break
-                }
-            }
+            if let done = bulkRun?.completedUndo { undoable.removeAll { $0.target == done.target } }
             return nextOfBulk()
         }
         receipt = .finished(mutation, result)
-        if case .move = mutation, wasStopped { receipt?.text += "; stopped" }
-        guard case .success(let outcome) = result else { return [] }
-        switch mutation {
-        case .deleteQueue(let id, _, _):
-            close(.queue(id))
-            if let last = deleting, last.queue.id == id {
-                deleted.append(last)
-                deleting = nil
-                let key = keyName(of: .undo)
-                receipt?.text += "; \(key) declares it again"
-            }
-        case .deleteExchange(let id): close(.exchange(id))
-        case .clearPolicy(let id): close(.policy(id))
-        default: break
-        }
-        if case .messages(let messages) = outcome, !messages.isEmpty {
-            let wereTaken = if case .getMessages(_, _, .remove) = mutation { true } else { false }
-            // The messages may be gone from the queue, so show them in any case: at once, or after the open dialog.
-            unseenMessages.append(MessagesView(mutation.target, messages, areThere: !wereTaken))
+        mutation.didEnd(&self, result)
+        guard case .success = result else { return [] }
+        if let ref = mutation.removes { close(ref) }
+        if let undo = mutation.undo {
+            undoable.append(undo)
+            let key = keyName(of: .undo)
+            receipt?.text += "; \(key) \(undo.hint)"
         }
         return [.refresh]
     }

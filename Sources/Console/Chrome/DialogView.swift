@@ -39,22 +39,21 @@ enum DialogView {
     // MARK: Contents
 
     private static func title(_ mutation: Mutation) -> String {
-        let verb = mutation.verb.prefix(1).uppercased() + mutation.verb.dropFirst()
-        return "\(verb) \(mutation.noun)?"
+        "\(mutation.words.verb.capitalizedFirst) \(mutation.words.noun)?"
     }
 
     private static func lines(_ confirmation: ConfirmDialog, _ state: ConsoleState, width: Int) -> [Line] {
         let target = confirmation.mutation.target
-        var lines: [Line] = [.text(TextWidth.cutMiddle(confirmation.mutation.title, width), .title)]
+        var lines: [Line] = [.text(TextWidth.cutMiddle(confirmation.mutation.words.title, width), .title)]
         let place = target.vhost.isEmpty ? "on" : "vhost \(target.vhost) on"
         lines.append(.text(TextWidth.cutMiddle("\(place) \(state.monitor.endpoint)", width), .dim))
         lines.append(.empty)
         switch confirmation.reading {
-        case .pending: lines.append(.text("Reading the \(confirmation.mutation.noun) again …", .text))
+        case .pending: lines.append(.text("Reading the \(confirmation.mutation.words.noun) again …", .text))
         case .failed(let error):
             lines += TextWidth.wrap(error.message, width, limit: 4).map { .text($0, .critical) }
         case .known(let radius):
-            for sentence in radius.sentences(for: confirmation.mutation, at: state.now) {
+            for sentence in radius.sentences(at: state.now) {
                 lines += TextWidth.wrap(sentence, width, limit: 3).map { .text($0, .text) }
             }
         }
@@ -65,19 +64,16 @@ enum DialogView {
             lines.append(.field("name", confirmation.typedName, isFocused: focus == .name))
             if confirmation.refusedPaste { lines.append(.text("Pasted text does not count.", .warning)) }
         }
-        if confirmation.offersConditions, case .deleteQueue(_, let ifEmpty, let ifUnused) = confirmation.mutation {
-            lines.append(.empty)
-            lines.append(.choice(check(ifEmpty), "only if it is empty", isFocused: focus == .ifEmpty))
-            lines.append(.choice(check(ifUnused), "only if it has no consumers", isFocused: focus == .ifUnused))
+        if !confirmation.options.isEmpty { lines.append(.empty) }
+        for (index, option) in confirmation.options.enumerated() {
+            lines.append(.choice(check(option.isOn), option.label, isFocused: focus == .option(index)))
         }
         lines.append(.empty)
         var buttons = [("Cancel", isFocused: focus == .cancel, isEnabled: true)]
         if confirmation.stops.contains(.confirm) {
-            buttons.append(
-                (
-                    confirmation.mutation.button, isFocused: focus == .confirm,
-                    isEnabled: confirmation.canConfirm
-                ))
+            let words = confirmation.mutation.words
+            let label = words.button ?? words.verb.capitalizedFirst
+            buttons.append((label, isFocused: focus == .confirm, isEnabled: confirmation.canConfirm))
         }
         lines.append(.buttons(buttons))
         return lines
@@ -155,11 +151,11 @@ enum DialogView {
     }
 
     private static func lines(_ menu: ActionMenu, _ state: ConsoleState) -> [Line] {
-        menu.entries.enumerated().map { place, entry in
-            let key = TextWidth.padRight(entry.keys.first?.shortName ?? ":", 6)
-            let reason = state.barred(entry)
+        menu.actions.enumerated().map { place, action in
+            let key = TextWidth.padRight(state.settings.keys.keys(of: action).first?.shortName ?? ":", 6)
+            let reason = state.refusal(of: action)
             return .choice(
-                key, reason.map { "\(entry.label): \($0)" } ?? entry.description, isFocused: place == menu.cursor,
+                key, reason.map { "\(action.label): \($0)" } ?? action.description, isFocused: place == menu.cursor,
                 isGrey: reason != nil)
         }
     }

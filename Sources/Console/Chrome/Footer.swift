@@ -1,6 +1,6 @@
 import Terminal
 
-/// The last line: the keys that matter here, derived from the action table, as many as fit.
+/// The last line: the keys that matter here, derived from the actions, as many as fit.
 struct Footer {
     /// A key with what it does.
     struct Item: Hashable { var key: String; var label: String }
@@ -14,12 +14,13 @@ struct Footer {
             left = dialog.keys
             right = []
         } else {
-            let entries = state.settings.keys.entries.filter { $0.places.contains(state.place) && !$0.keys.isEmpty }
-            right = entries.filter { $0.footerRank == 0 }.map(Item.init)
-            if state.place.isDetail { right = [Item(key: state.keyName(of: .back), label: "back")] + right }
-            left = entries.filter { ($0.footerRank ?? 0) > 0 && $0.action != .show(state.panel) }
-                .filter { state.barred($0) == nil }
-                .sorted { ($0.footerRank ?? 0) < ($1.footerRank ?? 0) }.map(Item.init)
+            let actions = state.place.actions.filter { !state.settings.keys.keys(of: $0).isEmpty }
+            func item(_ action: Action) -> Item { Item(key: state.keyName(of: action), label: action.label) }
+            right = actions.filter { $0.footerRank == 0 }.map(item)
+            if state.place.isDetail { right = [item(.back)] + right }
+            left = actions.filter { ($0.footerRank ?? 0) > 0 && $0 != .show(state.panel) }
+                .filter { state.refusal(of: $0) == nil }
+                .sorted { ($0.footerRank ?? 0) < ($1.footerRank ?? 0) }.map(item)
         }
         var room = width - 2 - right.reduce(0) { $0 + $1.width + 2 }
         left = Array(
@@ -31,10 +32,6 @@ struct Footer {
 }
 
 extension Footer.Item {
-    fileprivate init(_ entry: ActionTable.Entry) {
-        key = entry.keys.first?.shortName ?? ""
-        label = entry.label
-    }
 
     /// Its width in cells.
     var width: Int { TextWidth.of(key) + 1 + TextWidth.of(label) }

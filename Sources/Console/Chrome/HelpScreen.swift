@@ -1,7 +1,7 @@
 import Management
 import Terminal
 
-/// The help: every action of the place with its keys, and what the columns mean. Derived from the action table.
+/// The help: every action of the place with its keys, and what the columns mean.
 enum HelpScreen {
     /// A line of the help.
     enum Line: Hashable {
@@ -33,18 +33,18 @@ enum HelpScreen {
         if state.place.isList, let column = state.sortColumn.flatMap({ state.panel.listing?.columns[$0] }) {
             lines += [.head("Sorted by"), .item(keys: column.title, text: column.meaning, isBarred: false)]
         }
-        for group in ActionTable.Group.allCases {
-            let entries = state.settings.keys.entries.filter { $0.group == group && $0.places.contains(state.place) }
-            if entries.isEmpty { continue }
+        for group in Action.Group.allCases {
+            let actions = state.place.actions.filter { $0.group == group }
+            if actions.isEmpty { continue }
             if !lines.isEmpty { lines.append(.empty) }
             lines.append(.head(group.rawValue))
-            for entry in entries {
-                let reason = state.barred(entry)
+            for action in actions {
+                let (keys, reason) = (state.settings.keys.keys(of: action), state.refusal(of: action))
                 lines.append(
                     .item(
-                        keys: entry.keys.isEmpty
-                            ? ":\(entry.name)" : entry.keys.map(\.shortName).joined(separator: " "),
-                        text: reason.map { "\(entry.description) – not now: \($0)" } ?? entry.description,
+                        keys: keys.isEmpty
+                            ? ":\(action.name)" : keys.map(\.shortName).joined(separator: " "),
+                        text: reason.map { "\(action.description) – not now: \($0)" } ?? action.description,
                         isBarred: reason != nil))
             }
         }

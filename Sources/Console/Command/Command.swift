@@ -2,7 +2,7 @@ import Management
 
 /// A command that was typed after `:`.
 enum Command: Hashable, Sendable {
-    /// An action of the table, by its name.
+    /// An action, by its name.
     case action(Action)
     /// An action on a named object, from any place in the console.
     case on(Action, name: String)
@@ -40,7 +40,7 @@ extension Command {
         let argument = String(rest.reversed().drop(while: \.isWhitespace).reversed())
         if name == "q!", argument.isEmpty { return .quitNow }
         let entry = try CommandTable.entry(named: String(name))
-        let action = ActionTable.entry(named: entry.name)?.action
+        let action = Action.named(entry.name)
         if argument.isEmpty {
             if let action { return .action(action) }
             throw CommandError(":\(entry.name) needs \(entry.argument?.words ?? "more").")

@@ -21,8 +21,8 @@ enum CommandPromptView {
 
     /// Why the typed command cannot be done here; `nil` if it can.
     private static func reason(against line: String, _ state: ConsoleState) -> String? {
-        guard let entry = ActionTable.entry(named: line), entry.places.contains(state.place) else { return nil }
-        return state.barred(entry).map { "not now: \($0)" }
+        guard let action = Action.named(line), state.place.offers(action) else { return nil }
+        return state.refusal(of: action).map { "not now: \($0)" }
     }
 
     /// What the typed command does, and which argument it takes.

@@ -52,11 +52,10 @@ enum CommandTable {
     /// All commands, sorted by name.
     static let entries: [Entry] = {
         let names = Set(withArgument.map(\.name))
-        let actions = ActionTable.entries.filter { !names.contains($0.name) }.map { entry in
-            let panels = entry.namedIn
+        let actions = Action.all.filter { !names.contains($0.name) }.map { action in
+            let panels = action.namedIn
             return Entry(
-                name: entry.name, argument: panels.isEmpty ? nil : .object(panels),
-                meaning: entry.description)
+                name: action.name, argument: panels.isEmpty ? nil : .object(panels), meaning: action.description)
         }
         return (actions + withArgument).sorted { $0.name < $1.name }
     }()
@@ -71,14 +70,5 @@ enum CommandTable {
         let names = found.prefix(3).map { ":" + $0.name }.joined(separator: ", ")
         let more = found.count > 3 ? " and \(found.count - 3) more" : ""
         throw CommandError(":\(typed) may be \(names)\(more). Type more of it; Tab lists them.")
-    }
-}
-
-extension ActionTable.Entry {
-    /// The panels whose objects it takes by name: `:purge orders.eu`, `:connections 10.0.4.17:50112`.
-    var namedIn: [Panel] {
-        if case .show(let panel) = action { return panel.listing == nil ? [] : [panel] }
-        guard action == .restartNode || (group == .change && needsSelection && action != .unbind) else { return [] }
-        return Panel.all.filter { places.contains(.detail($0)) }
     }
 }

@@ -68,7 +68,7 @@ extension ConsoleState {
             return [.setInterval(interval)]
         case .unlock(let name): unlock(name)
         case .fault(let fault):
-            guard let reason = barred(.faultMenu) else { return confirm(.inject(completed(fault))) }
+            guard let reason = refusal(ofAnyPlace: .faultMenu) else { return confirm(.inject(completed(fault))) }
             receipt = .note("fault: \(reason)")
         case .tour(let isShown):
             if isShown, !settings.hasTour { receipt = .note("the tour is part of 'warren demo'") }
@@ -78,15 +78,11 @@ extension ConsoleState {
     }
 
     private mutating func run(_ action: Action) -> [Effect] {
-        guard let entry = settings.keys.entry(of: action) else { return [] }
-        guard entry.places.contains(place) else {
-            // In another panel, ":delete" means the delete action of that panel, such as `delete-exchange`.
-            let here = settings.keys.entries.first { $0.places.contains(place) && $0.name.hasPrefix(entry.name + "-") }
-            if let here { return perform(here) }
-            let name = entry.namedIn.isEmpty ? "" : ", or with a name behind it"
-            return refuse(":\(entry.name) works in \(entry.places.map(\.title).joined(separator: ", "))\(name).")
-        }
-        return perform(entry)
+        if place.offers(action) { return perform(action) }
+        // In another panel, ":delete" means the delete action of that panel, such as `delete-exchange`.
+        if let here = place.actions.first(where: { $0.name.hasPrefix(action.name + "-") }) { return perform(here) }
+        let name = action.namedIn.isEmpty ? "" : ", or with a name behind it"
+        return refuse(":\(action.name) works in \(action.places.map(\.title).joined(separator: ", "))\(name).")
     }
 
     private mutating func unlock(_ name: String) {

@@ -8,11 +8,10 @@ extension ConsoleState {
 
     /// Opens the object that a command names, and performs the action on it.
     mutating func run(_ action: Action, on name: String) -> [Effect] {
-        guard let entry = settings.keys.entry(of: action) else { return [] }
-        let listed = entry.namedIn.map { panel in objects(in: panel).filter { $0.id.name == name } }
-        let found = listed.first { !$0.isEmpty } ?? entry.namedIn.compactMap { unlisted(name, in: $0) }
+        let listed = action.namedIn.map { panel in objects(in: panel).filter { $0.id.name == name } }
+        let found = listed.first { !$0.isEmpty } ?? action.namedIn.compactMap { unlisted(name, in: $0) }
         guard let target = found.first else {
-            let nouns = entry.namedIn.compactMap(\.noun).joined(separator: " or ")
+            let nouns = action.namedIn.compactMap(\.noun).joined(separator: " or ")
             // The object may be new: refresh, so that the next attempt finds it.
             return refuse("There is no \(nouns) \(name). Tab lists the names.") + [.refresh]
         }
@@ -22,7 +21,8 @@ extension ConsoleState {
             return refuse("\(found.count) vhosts have \(name). Choose one first: \(vhosts).")
         }
         let effects = open(target)
-        return entry.namedIn.contains { action == .show($0) } ? effects : effects + perform(entry)
+        if case .object = action.naming { return effects }
+        return effects + perform(action)
     }
 
     /// An object that is not loaded but may exist; nil if the whole list is loaded. The action reads the object first.

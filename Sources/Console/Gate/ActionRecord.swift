@@ -43,11 +43,11 @@ public struct ActionRecord: Codable, Hashable, Sendable {
     public init(_ mutation: Mutation, endpoint: String, time: Date) {
         self.time = Self.text(of: time)
         self.endpoint = endpoint
-        action = mutation.verb
-        kind = mutation.noun
+        action = mutation.words.verb
+        kind = mutation.words.noun
         vhost = mutation.target.vhost
         name = mutation.target.name
-        settings = mutation.loggedSettings
+        settings = mutation.logged
         process = ProcessInfo.processInfo.processIdentifier
         outcome = .requested
     }
@@ -79,7 +79,7 @@ public struct ActionRecord: Codable, Hashable, Sendable {
             switch result {
             case .removed(let count): self.count = count
             case .messages(let messages): count = messages.count
-            case .moved(let tally):
+            case .moved(let tally, _):
                 count = tally.moved
                 error = tally.problem
             case .accepted, .published: break
@@ -90,55 +90,6 @@ public struct ActionRecord: Codable, Hashable, Sendable {
             default: outcome = .failed
             }
             error = failure.message
-        }
-    }
-}
-
-extension Mutation {
-    fileprivate var loggedSettings: [String: JSONValue] {
-        switch self {
-        case .declareQueue(_, let settings):
-            [
-                "durable": .bool(settings.durable), "auto_delete": .bool(settings.autoDelete),
-                "arguments": .object(settings.arguments),
-            ]
-        case .purgeQueue: [:]
-        case .deleteQueue(_, let ifEmpty, let ifUnused):
-            ["if_empty": .bool(ifEmpty), "if_unused": .bool(ifUnused)]
-        case .declareExchange(_, let settings):
-            [
-                "type": .string(settings.type), "durable": .bool(settings.durable),
-                "auto_delete": .bool(settings.autoDelete), "internal": .bool(settings.internal),
-                "arguments": .object(settings.arguments),
-            ]
-        case .deleteExchange: [:]
-        case .bind(let binding), .unbind(let binding):
-            [
-                "source": .string(binding.source), "destination_type": .string(binding.destinationType.rawValue),
-                "routing_key": .string(binding.routingKey), "arguments": .object(binding.arguments),
-            ]
-        // Message bodies are not logged: they may be confidential.
-        case .publish(_, let message):
-            ["routing_key": .string(message.routingKey), "payload_bytes": .integer(message.payload.count)]
-        case .getMessages(_, let count, let mode): ["count": .integer(count), "ackmode": .string(mode.rawValue)]
-        case .move(let order):
-            [
-                "to": .string(order.target.words), "keeps": .bool(order.keeps),
-                "count": order.count == MoveOrder.all ? "all" : .integer(order.count),
-            ]
-        case .setPolicy(let policy):
-            [
-                "pattern": .string(policy.pattern), "apply_to": .string(policy.appliesTo),
-                "priority": .integer(policy.priority), "definition": .object(policy.definition),
-            ]
-        case .clearPolicy: [:]
-        case .closeConnection(_, let reason): ["reason": .string(reason)]
-        case .inject(.node(_, let fault)): ["fault": .string(fault.rawValue)]
-        case .inject(.link(let one, let other, let fault)):
-            ["fault": .string(fault.rawValue), "link": .array([.string(one), .string(other)])]
-        case .addReplica(_, let node), .removeReplica(_, let node), .transferLeader(_, let node):
-            ["node": .string(node)]
-        case .startProbe, .stopProbe, .rebalance: [:]
         }
     }
 }

@@ -12,6 +12,8 @@ struct BulkDialog: Sendable {
     private let listedAt: Duration?
     let button: String
     let mutations: [Mutation]
+    /// The undo that these changes carry out; nil if they are no undo.
+    let undo: Undo?
     /// Why the number of queues must be typed; nil if a key is enough.
     let doubt: String?
     let openedAt: Duration
@@ -19,7 +21,8 @@ struct BulkDialog: Sendable {
     private(set) var field = TextField()
 
     init(
-        _ title: String, button: String, mutations: [Mutation], doubt: String? = nil, listedAt: Duration? = nil,
+        _ title: String, button: String, mutations: [Mutation], undo: Undo? = nil, doubt: String? = nil,
+        listedAt: Duration? = nil,
         at now: Duration, words: @escaping @Sendable (_ age: String) -> [String]
     ) {
         self.title = title
@@ -27,6 +30,7 @@ struct BulkDialog: Sendable {
         self.listedAt = listedAt
         self.button = button
         self.mutations = mutations
+        self.undo = undo
         self.doubt = doubt
         openedAt = now
     }
@@ -69,6 +73,8 @@ struct BulkDialog: Sendable {
 struct BulkRun: Sendable {
     let verb: String
     let total: Int
+    /// The undo that the run carries out; nil if it is no undo.
+    let undo: Undo?
     /// The changes not sent yet.
     var waiting: ArraySlice<Mutation>
     /// The change that was sent last. Results of other changes do not belong to this run.
@@ -81,9 +87,12 @@ struct BulkRun: Sendable {
     private var dropped = 0
     /// Why it was stopped; nil if the user did it.
     private var stopReason: String?
+    /// False if the first step of an undo has failed.
+    private var isRestored = true
 
-    init(_ mutations: [Mutation], verb: String) {
+    init(_ mutations: [Mutation], verb: String, undo: Undo?) {
         self.verb = verb
+        self.undo = undo
         total = mutations.count
         waiting = mutations[...]
     }
@@ -97,10 +106,16 @@ struct BulkRun: Sendable {
         case .failure(let error):
             failed += 1
             firstError = firstError ?? error.message
-            // Its bindings follow. If another queue has its name now, that one must not get them.
-            if case .declareQueue? = sent { stop() }
+            // The object was not restored. If another object has its name now, the next steps must not change that one.
+            if undo != nil, done == 1 {
+                isRestored = false
+                stop()
+            }
         }
     }
+
+    /// The undo, once it has restored its object and all its steps were sent.
+    var completedUndo: Undo? { done == total && isRestored ? undo : nil }
 
     /// Drops the changes that were not sent. The one in flight still ends.
     mutating func stop(because reason: String? = nil) {
@@ -128,21 +143,5 @@ struct BulkRun: Sendable {
         }
         return Receipt(
             outcome: .failed, text: "\(verb): \(failed) of \(total) failed\(gone): \(firstError ?? "")")
-    }
-}
-
-/// A deleted queue, with all that is needed to declare it again.
-struct DeletedQueue: Hashable, Sendable {
-    let queue: QueueInfo
-    let bindings: [BindingInfo]
-
-    /// The changes that restore it: its declaration, then its bindings.
-    var restoring: [Mutation] {
-        // If a classic queue was declared without a type, it must be declared so again: otherwise the broker refuses the
-        // declarations of its clients (406).
-        let settings = QueueSettings(
-            durable: queue.durable ?? true, autoDelete: queue.autoDelete ?? false,
-            type: queue.type == "classic" ? nil : queue.type, arguments: queue.arguments)
-        return [.declareQueue(queue.id, settings)] + bindings.filter { !$0.source.isEmpty }.map(Mutation.bind)
     }
 }

@@ -10,13 +10,13 @@ struct ConfirmDialog: Sendable {
     static let longestReadingAge: Duration = .seconds(5)
 
     /// What can have the focus.
-    enum Focus: Hashable, Sendable { case cancel, ifEmpty, ifUnused, name, confirm }
+    enum Focus: Hashable, Sendable { case cancel, option(Int), name, confirm }
 
     /// Why the name must be typed: many messages would be lost, or their number is unknown.
     enum Doubt: Hashable, Sendable { case much, unknown }
 
     /// What is known of the object.
-    enum Reading: Hashable, Sendable {
+    enum Reading: Sendable {
         /// It is being read.
         case pending
         /// It was read.
@@ -47,11 +47,16 @@ struct ConfirmDialog: Sendable {
         self.ticket = ticket
     }
 
-    /// Whether a deletion may be bound to conditions: RabbitMQ knows `if-empty` and `if-unused` for classic queues
-    /// only.
-    var offersConditions: Bool {
-        guard case .deleteQueue = mutation, case .known(let radius) = reading else { return false }
-        return radius.queue?.type == nil || radius.queue?.type == "classic"
+    /// The switches that the dialog shows.
+    var options: [Mutation.Option] {
+        if case .known(let radius) = reading, radius.allowsOptions { mutation.options } else { [] }
+    }
+
+    /// The change to send, with the way to undo it.
+    var confirmed: Mutation {
+        var confirmed = mutation
+        if case .known(let radius) = reading { confirmed.undo = radius.undo }
+        return confirmed
     }
 
     /// What can have the focus now, in the order of Tab.
@@ -60,8 +65,7 @@ struct ConfirmDialog: Sendable {
         if case .failed = reading { return stops }
         if doubt != nil { stops.append(.name) }
         stops.append(.confirm)
-        if offersConditions { stops += [.ifEmpty, .ifUnused] }
-        return stops
+        return stops + options.indices.map(Focus.option)
     }
 
     /// Whether the change can be confirmed now.
@@ -84,7 +88,7 @@ struct ConfirmDialog: Sendable {
         case .success(let radius):
             reading = .known(radius)
             let before = doubt
-            switch radius.isMuch(for: mutation) {
+            switch radius.lostMessages.map({ $0 > BlastRadius.typedNameLimit }) {
             case true?: doubt = .much
             case nil: doubt = doubt ?? .unknown
             case false?: if doubt == .unknown { doubt = nil }
@@ -123,8 +127,8 @@ struct ConfirmDialog: Sendable {
             return canConfirm && !isOutdated(at: now) ? .confirmed : .stays
         case (_, .name): typedName.handle(key)
         case (.right, .cancel), (.left, .confirm): move(focus == .cancel ? 1 : -1)
-        case (" ", .ifEmpty), (.enter, .ifEmpty): toggle(ifEmpty: true)
-        case (" ", .ifUnused), (.enter, .ifUnused): toggle(ifEmpty: false)
+        case (" ", .option(let index)), (.enter, .option(let index)):
+            if options.indices.contains(index) { mutation = options[index].toggled() }
         default: break
         }
         return .stays
@@ -139,11 +143,6 @@ struct ConfirmDialog: Sendable {
         focus = stops[(place + step + stops.count) % stops.count]
     }
 
-    private mutating func toggle(ifEmpty: Bool) {
-        guard case .deleteQueue(let id, let empty, let unused) = mutation else { return }
-        mutation = .deleteQueue(
-            id, ifEmpty: ifEmpty ? !empty : empty, ifUnused: ifEmpty ? unused : !unused)
-    }
 }
 
 /// Identifies a request of the console, so that its answer reaches the dialog that sent it.

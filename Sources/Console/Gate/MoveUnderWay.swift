@@ -75,21 +75,10 @@ extension MessageMoving {
     }
 }
 
-extension ConsoleState {
-    /// Begins a move, unless another one is running.
-    mutating func begin(_ order: MoveOrder) -> [Effect] {
-        if let reason = missing(.noMove) {
-            receipt = .note("move: \(reason)")
-            return []
-        }
-        moving = MoveUnderWay(order: order, startedAt: now)
-        receipt = nil
-        return [.perform(.move(order))]
-    }
+extension Need {
+    static let runningMove: Need = Need { $0.moving == nil ? "no messages are being moved" : nil }
 
-    /// Stops the running move after the messages that were sent already.
-    mutating func stopMove() -> [Effect] {
-        moving?.isStopping = true
-        return [.stopMove]
+    static let noRunningMove = Need { state in
+        state.moving.map { "one from \($0.order.from.name) is under way; \(state.keyName(of: .stopMove)) stops it" }
     }
 }

@@ -32,12 +32,12 @@ struct Receipt: Hashable, Sendable {
 
     /// A change is under way.
     static func pending(_ mutation: Mutation) -> Receipt {
-        Receipt(outcome: .pending, text: "\(mutation.inProgress) \(mutation.title) …")
+        Receipt(outcome: .pending, text: "\(mutation.words.inProgress) \(mutation.words.title) …")
     }
 
     /// A change has ended. It says "accepted" unless the broker said more.
     static func finished(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>) -> Receipt {
-        let what = "\(mutation.verb) \(mutation.title)"
+        let what = "\(mutation.words.verb) \(mutation.words.title)"
         switch result {
         case .success(.removed(let removed)):
             return Receipt(outcome: .accepted, text: "\(what): \(Figures.messages(removed)) gone")
@@ -47,8 +47,7 @@ struct Receipt: Hashable, Sendable {
             return Receipt(outcome: .accepted, text: "\(what): taken by at least one queue")
         case .success(.published(routed: false)):
             return Receipt(outcome: .failed, text: "\(what): no queue took it, the message is dropped")
-        case .success(.moved(let tally)):
-            guard case .move(let order) = mutation else { return Receipt(outcome: .accepted, text: what) }
+        case .success(.moved(let tally, let order)):
             return Receipt(
                 outcome: tally.problem == nil && tally.unsure == 0 ? .accepted : .failed,
                 text: "\(what): \(tally.words(order))")

@@ -51,30 +51,30 @@ struct KeyFile {
     private mutating func read() throws(FileError) {
         guard let root = file.root else { return }
         for field in try file.fields(of: root, at: nil, expected: "the names of actions, each with its keys") {
-            guard let entry = ActionTable.entry(named: field.name) else {
+            guard let action = Action.named(field.name) else {
                 errors.append(file.error(field.key, field.name, "there is no such action; : and Tab list all"))
                 continue
             }
-            read(field.value, of: entry)
+            read(field.value, of: action)
         }
     }
 
-    private mutating func read(_ node: Node, of entry: ActionTable.Entry) {
+    private mutating func read(_ node: Node, of action: Action) {
         guard let texts = file.texts(of: node) else {
-            errors.append(file.error(node, entry.name, "a key or a list of keys is expected, such as [x, ctrl-d]"))
+            errors.append(file.error(node, action.name, "a key or a list of keys is expected, such as [x, ctrl-d]"))
             return
         }
-        if texts.isEmpty, Self.indispensable.contains(entry.action) {
-            errors.append(file.error(node, entry.name, "this action needs a key"))
+        if texts.isEmpty, Self.indispensable.contains(action) {
+            errors.append(file.error(node, action.name, "this action needs a key"))
         }
-        keys[entry.action] = []
+        keys[action] = []
         for (text, node) in texts {
             guard let key = Key(name: text) else {
-                errors.append(file.error(node, entry.name, Self.refusal(of: text)))
+                errors.append(file.error(node, action.name, Self.refusal(of: text)))
                 continue
             }
-            keys[entry.action, default: []].append(key)
-            bindings.append(Binding(action: entry.action, key: key, node: node))
+            keys[action, default: []].append(key)
+            bindings.append(Binding(action: action, key: key, node: node))
         }
     }
 
@@ -91,11 +91,11 @@ struct KeyFile {
     /// Reports every key of the file that has another action in the same place already.
     private mutating func findConflicts(in map: KeyMap) {
         for (position, binding) in bindings.enumerated() {
-            guard let own = map.entry(of: binding.action) else { continue }
-            for other in map.entries where other.action != binding.action && other.keys.contains(binding.key) {
+            let own = binding.action
+            for other in Action.all where other != own && map.keys(of: other).contains(binding.key) {
                 let places = own.places.filter(other.places.contains)
                 // Of two lines of the file the later one is reported.
-                let isLater = bindings[position...].contains { $0.action == other.action && $0.key == binding.key }
+                let isLater = bindings[position...].contains { $0.action == other && $0.key == binding.key }
                 guard !places.isEmpty, !isLater else { continue }
                 errors.append(
                     file.error(

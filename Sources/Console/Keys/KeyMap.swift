@@ -1,30 +1,19 @@
 import Foundation
 import Terminal
 
-/// The action table with the user's keys instead of the standard ones.
+/// The keys of the actions: the user's own, or else the standard ones.
 public struct KeyMap: Sendable {
-    /// The entries of the table with their current keys, in its order.
-    let entries: [ActionTable.Entry]
+    /// The keys that the user has chosen.
+    let bindings: [Action: [Key]]
 
-    /// The keys of the table.
+    /// The standard keys.
     public static let standard = KeyMap(bindings: [:])
 
-    /// The table with other keys for some actions.
-    init(bindings: [Action: [Key]]) {
-        entries = ActionTable.entries.map { entry in
-            var entry = entry
-            if let keys = bindings[entry.action] { entry.keys = keys }
-            return entry
-        }
-    }
+    /// The keys of an action.
+    func keys(of action: Action) -> [Key] { bindings[action] ?? action.defaultKeys }
 
     /// What a key does in a place.
-    func entry(for key: Key, in place: Place) -> ActionTable.Entry? {
-        entries.first { $0.places.contains(place) && $0.keys.contains(key) }
-    }
-
-    /// The entry of an action.
-    func entry(of action: Action) -> ActionTable.Entry? { entries.first { $0.action == action } }
+    func action(for key: Key, in place: Place) -> Action? { place.actions.first { keys(of: $0).contains(key) } }
 
     /// The user's keys: those of the given file, else those of `$XDG_CONFIG_HOME/warren/keys.yaml` if it exists, else
     /// the standard keys. Throws all errors in the file.

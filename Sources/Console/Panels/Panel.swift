@@ -43,6 +43,8 @@ public final class Panel: Sendable {
     let request: @Sendable (ObjectRef, ConsoleState) -> DetailTarget?
     /// The charts of one object over the last minute.
     let charts: @Sendable (ObjectRef, MonitorState) -> [TimeChart]
+    /// The connection that an object belongs to; nil if it belongs to none.
+    let client: @Sendable (ObjectRef, MonitorState) -> Client?
     /// The line that is selected first in each part of a detail. Only one part at a time receives the keys.
     let paneStarts: [Int]
     /// How many lines of the open detail are on the screen.
@@ -76,6 +78,7 @@ public final class Panel: Sendable {
         detail: @escaping @Sendable (ObjectRef, ConsoleState) -> ObjectDetail? = { _, _ in nil },
         request: @escaping @Sendable (ObjectRef, ConsoleState) -> DetailTarget? = { _, _ in nil },
         charts: @escaping @Sendable (ObjectRef, MonitorState) -> [TimeChart] = { _, _ in [] },
+        client: @escaping @Sendable (ObjectRef, MonitorState) -> Client? = { _, _ in nil },
         paneStarts: [Int] = [0], detailHeight: @escaping @Sendable (ConsoleState) -> Int = ObjectDetailView.height,
         draw: @escaping @Sendable (ConsoleState, inout Canvas) -> Void = ObjectListView.draw,
         actions: [Action] = [], listActions: [Action] = [], detailActions: [Action] = [],
@@ -102,6 +105,7 @@ public final class Panel: Sendable {
         self.detail = detail
         self.request = request
         self.charts = charts
+        self.client = client
         self.paneStarts = paneStarts
         self.detailHeight = detailHeight
         self.draw = draw

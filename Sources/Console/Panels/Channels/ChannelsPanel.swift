@@ -7,7 +7,7 @@ extension Panel {
     public static let channels = Panel(
         "channels", tab: "Chan", key: "5", summary: "every channel", resources: [.list(.channels)], hides: .otherUsers,
         listing: channelListing, detail: channelDetail, request: { ref, _ in .channel(ref.id.name) },
-        charts: channelCharts, actions: [.closeConnection])
+        charts: channelCharts, client: channelClient, actions: [.closeConnection])
 }
 
 extension PolledList<Page<ChannelInfo>> {
@@ -55,4 +55,13 @@ private func channelCharts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeCh
         TimeChart(
             title: "held", lines: [TimeChart.Line("unacked", .ack, points, at: \.time, \.level, Figures.whole)]),
     ]
+}
+
+private func channelClient(_ ref: ObjectRef, _ monitor: MonitorState) -> Client? {
+    let name = ref.id.name
+    let channel = monitor.channels.value?.items.first { $0.name == name }
+    // A channel's name is "CONNECTION (NUMBER)".
+    let fromName = name.lastIndex(of: "(").map { String(name[..<$0].dropLast()) }
+    let connection = channel?.connectionDetails?.connectionName ?? channel?.connectionDetails?.name ?? fromName
+    return connection.map { Client(connection: $0, user: channel?.user) }
 }

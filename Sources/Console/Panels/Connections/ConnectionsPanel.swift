@@ -8,7 +8,7 @@ extension Panel {
         "connections", tab: "Conn", key: "4", summary: "every client connection",
         resources: [.list(.connections), .list(.channels)], hides: .otherUsers, listing: connectionListing,
         detail: connectionDetail,
-        charts: connectionCharts, actions: [.closeConnection])
+        charts: connectionCharts, client: connectionClient, actions: [.closeConnection])
 }
 
 extension PolledList<Page<ConnectionInfo>> {
@@ -48,4 +48,8 @@ private func connectionCharts(_ ref: ObjectRef, _ monitor: MonitorState) -> [Tim
                 TimeChart.Line("to it", .deliver, points, at: \.time, \.outgoing, Figures.octets),
             ])
     ]
+}
+
+private func connectionClient(_ ref: ObjectRef, _ monitor: MonitorState) -> Client? {
+    Client(connection: ref.id.name, user: monitor.connections.value?.items.first { $0.name == ref.id.name }?.user)
 }

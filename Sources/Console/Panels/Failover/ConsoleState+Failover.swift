@@ -27,36 +27,10 @@ extension ConsoleState {
         }
     }
 
-    // MARK: Actions
-
-    mutating func disturb(_ action: Action) -> [Effect] {
-        switch action {
-        case .faultMenu:
-            guard let menu = FaultMenu(monitor, node: faultTarget) else {
-                receipt = .note("fault: no node is known yet")
-                return []
-            }
-            dialog = .fault(menu)
-        case .restartNode: return mend()
-        case .rebalance: return confirm(.rebalance)
-        case .probe:
-            if let probe = monitor.probe, !probe.hasEnded { return confirm(.stopProbe(probe.queue)) }
-            guard let name = settings.canary else { return [] }
-            return confirm(.startProbe(QueueID(vhost: pageRequest.vhost ?? "/", name: name)))
-        case .watch:
-            guard let queues = failover.toggled(monitor) else {
-                receipt = .note("watch: at most \(ClusterTimeline.watchedMax) queues; take one away first")
-                return []
-            }
-            if let id = failover.target(monitor) { failover.select(id) }
-            return [.watch(queues)]
-        default: break
-        }
-        return []
-    }
+    // MARK: Faults
 
     /// The node for a fault: the selected one, or on the Failover panel the one that the loss hit.
-    private var faultTarget: String? {
+    var faultTarget: String? {
         if let node = target(as: { .node($0.name) }) { return node.name }
         let loss = failover.frozen?.loss ?? monitor.recording.losses.last
         guard let name = loss?.cause.node, panel == .failover else { return nil }
@@ -71,7 +45,7 @@ extension ConsoleState {
     }
 
     /// Asks for confirmation of the action that repairs a node.
-    private mutating func mend() -> [Effect] {
+    mutating func mend() -> [Effect] {
         let nodes = monitor.clusterNodes
         let links = (monitor.faults.value?.links ?? []).filter { $0.isCut || $0.slowMilliseconds > 0 }
         let isHurt = { (name: String) in
@@ -112,8 +86,8 @@ extension ConsoleState {
 
     /// Opens the Failover panel when the user confirms a fault. The panel never opens by itself: it would receive keys
     /// that were typed for another panel.
-    mutating func opens(before mutation: Mutation) -> [Effect] {
-        guard case .inject(let fault) = mutation, !fault.mends else { return [] }
+    mutating func showFailover(before fault: Fault) -> [Effect] {
+        guard !fault.mends else { return [] }
         hurtHere.formUnion(fault.nodes)
         return panel == .failover ? [] : show(.failover)
     }
@@ -167,20 +141,6 @@ extension ConsoleState {
         return hurtHere.contains(event.node) ? "by you" : "on purpose"
     }
 
-    /// Polls the timeline while the user chooses a fault, because it must show the time before the loss too.
-    mutating func followFaultDialog() -> [Effect] {
-        let isChoosing =
-            switch dialog {
-            case .fault: true
-            case .confirm(let confirmation): if case .inject = confirmation.mutation { true } else { false }
-            default: false
-            }
-        guard isChoosing != watchesForFault else { return [] }
-        watchesForFault = isChoosing
-        guard panel != .failover else { return [] }
-        return [.show(isChoosing ? panel.resources.union([.timeline]) : panel.resources)]
-    }
-
     // MARK: The panel
 
     /// Performs an action in the way of the Failover panel; nil if it has none for it.
@@ -204,7 +164,7 @@ extension ConsoleState {
         let height = FailoverView.layout(self, size, picture, rows.count).events.count
         // There are few queues, so the page keys move in the events.
         if action == .pageUp || action == .pageDown { failover.part = .events }
-        failover.move(by: action.step(height: height) ?? 0, monitor, events: picture.events, height: height)
+        failover.move(by: action.step?.lines(height: height) ?? 0, monitor, events: picture.events, height: height)
     }
 
     /// Stops the timeline, continues it, or goes back or forward in it.

@@ -21,7 +21,7 @@ extension FailoverView {
             text =
                 probe.trouble.map { "probe: \($0)" } ?? "probe through \(probe.address ?? "…"): confirms of its queue"
             if probe.trouble != nil { role = .warning }
-        } else if isPolled, !measures, state.barred(.probe) == nil {
+        } else if isPolled, !measures, state.refusal(of: .probe) == nil {
             text = "confirms are not measured; \(state.keyName(of: .probe)) starts a probe"
         }
         let width = canvas.size.columns - 2

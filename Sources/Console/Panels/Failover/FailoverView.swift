@@ -120,7 +120,7 @@ enum FailoverView {
             return "All nodes are up. A leader that is lost shows here as it is seen."
         }
         let keys = "press \(state.keyName(of: .faultMenu)) to crash, pause or cut off a node"
-        return state.barred(.faultMenu).map { "Nothing has happened. Faults: \($0)" }
+        return state.refusal(of: .faultMenu).map { "Nothing has happened. Faults: \($0)" }
             ?? "Nothing has happened: \(keys)."
     }
 

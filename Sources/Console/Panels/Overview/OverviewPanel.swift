@@ -33,7 +33,7 @@ extension ConsoleState {
 
     /// Selects another item of those that need attention.
     fileprivate mutating func performOnOverview(_ action: Action) -> [Effect]? {
-        guard let step = action.step(height: ListLayout(size).rowCount) else { return nil }
+        guard let step = action.step?.lines(height: ListLayout(size).rowCount) else { return nil }
         let targets = Attention(self).items.map(\.opens)
         guard !targets.isEmpty else { return [] }
         let here = lookedAt.flatMap(targets.firstIndex(of:)) ?? 0

@@ -2,7 +2,7 @@ import Management
 
 /// The effect on messages of reading them and putting them back, as measured on RabbitMQ 3.10, 4.0 and 4.3 and on
 /// Warren, and as read in the source of LavinMQ 2.9.
-struct Looking {
+struct RequeueEffect {
     let warning: String
     /// How often a message can be put back; nil for no limit.
     let limit: Int?

@@ -1,10 +1,23 @@
 import Management
 
 extension Form {
+    /// Reads messages.
+    static func getMessages(from queue: QueueID, warning: String, at now: Duration) -> Form {
+        Form(
+            "Get messages of \(queue.name)", verb: "Get", warning: warning,
+            fields: [.suggestion("count", "1"), .choice("then", ["put back", "delete for good"])], at: now
+        ) { fields throws(Problem) in
+            guard let count = Int(fields[0].text), (1...100).contains(count) else {
+                throw Problem(0, "a count from 1 to 100")
+            }
+            return .getMessages(queue, count: count, mode: fields[1].text == "put back" ? .requeue : .remove)
+        }
+    }
+
     /// Publishes a message of a queue again with another body, to the same queue or another one. Everything else in the
     /// message stays the same.
     static func edit(
-        _ message: FetchedMessage, in queue: QueueID, _ looking: Looking, at now: Duration
+        _ message: FetchedMessage, in queue: QueueID, _ requeue: RequeueEffect, at now: Duration
     ) throws(Problem) -> Form {
         guard message.payload.count == message.payloadBytes else {
             throw Problem(0, "its body is too long to be edited here")
@@ -17,7 +30,7 @@ extension Form {
         return Form(
             "Edit a message of \(queue.name)", verb: "Publish",
             warning: "Published with this body; its headers and properties stay. The old one goes once the new one is "
-                + "confirmed. What was read before it may change its order\(looking.returns).",
+                + "confirmed. What was read before it may change its order\(requeue.returns).",
             fields: [.text("body", text), .text("to", queue.name), .choice("old one", ["goes", "stays"])], at: now
         ) { fields throws(Problem) in
             if fields[1].text.isEmpty { throw Problem(1, "name the queue it goes to") }
@@ -30,13 +43,13 @@ extension Form {
     }
 
     /// Moves or copies messages: to a queue, through an exchange, or back to where they were dead-lettered from.
-    static func move(from queue: QueueID, _ looking: Looking, at now: Duration) -> Form {
+    static func move(from queue: QueueID, _ requeue: RequeueEffect, at now: Duration) -> Form {
         let kinds = ["a queue", "an exchange", "their origin"]
         return Form(
             "Move messages of \(queue.name)", verb: "Go",
             warning: "All arrive as they were, but for the broker's counters, CC (then CC-moved) and, in a queue, the "
                 + "routing key. Messages with another user's user-id stay. With 'only' or copy, what stays may change "
-                + "its order\(looking.returns).",
+                + "its order\(requeue.returns).",
             fields: [
                 .text("to"), .choice("which is", kinds), .suggestion("count", "all"), .text("only"),
                 .choice("do", ["move", "copy"]),

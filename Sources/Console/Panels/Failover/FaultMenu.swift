@@ -13,6 +13,9 @@ struct FaultMenu: Sendable {
         var reason: String?
     }
 
+    /// Polled from the choice of a fault on, because the timeline must show the time before the loss too.
+    static let resources: Set<Resource.Kind> = [.timeline]
+
     let nodes: [ClusterNode]
     let links: [FaultState.Link]
     private(set) var place: Int

@@ -1,0 +1,122 @@
+import Monitor
+import Terminal
+
+/// Actions that control the console itself.
+extension Action {
+    /// These come last in the help.
+    static let console: [Action] = [
+        .stopMove, .pause, .past, .future, .copy, .export, .refresh, .interval, .actions, .command, .nextTheme, .redraw,
+        .suspend, .help, .quit,
+    ]
+
+    static let stopMove = Action(
+        name: "stop", defaultKeys: ["S"], label: "stop",
+        description: "end the move of messages that is under way", scope: .everywhere,
+        group: .change, needs: [.runningMove],
+        run: { state in
+            state.moving?.isStopping = true
+            return [.stopMove]
+        })
+
+    static let pause = Action(
+        name: "pause", defaultKeys: ["z"], label: "pause",
+        description: "pause, and live again", scope: .everywhere,
+        group: .console, footerRank: 7,
+        run: { state in state.leavePast() ? [] : [.pause(!state.monitor.isPaused)] })
+
+    static let past = Action(
+        name: "past", defaultKeys: [","], label: "earlier",
+        description: "what was shown a refresh earlier", scope: .everywhere,
+        group: .console,
+        run: { state in
+            state.travel(-1)
+            return []
+        })
+
+    static let future = Action(
+        name: "future", defaultKeys: ["."], label: "later",
+        description: "what was shown a refresh later", scope: .everywhere,
+        group: .console,
+        run: { state in
+            state.travel(1)
+            return []
+        })
+
+    static let copy = Action(
+        name: "copy", defaultKeys: ["y"], label: "copy",
+        description: "copy the name to the terminal's clipboard", scope: .listsAndDetails,
+        group: .console, needsSelection: true,
+        run: { $0.copyName() })
+
+    static let export = Action(
+        name: "export", defaultKeys: ["E", .control("s")], label: "export",
+        description: "write the rows that are listed to a CSV file", scope: .lists,
+        group: .console,
+        run: { $0.export() })
+
+    static let refresh = Action(
+        name: "refresh", defaultKeys: [.control("r")], label: "refresh",
+        description: "refresh now", scope: .everywhere,
+        group: .console, footerRank: 10,
+        run: { _ in [.refresh] })
+
+    static let interval = Action(
+        name: "interval", defaultKeys: ["R"], label: "interval",
+        description: "how often to refresh: 1, 2, 5, 10, 30 s", scope: .everywhere,
+        group: .console,
+        run: { [$0.nextInterval()] })
+
+    static let actions = Action(
+        name: "actions", defaultKeys: ["a", .function(9)], label: "actions",
+        description: "everything that can be done here, with its key", scope: .everywhere,
+        group: .console, footerRank: 8,
+        run: { state in
+            state.dialog = .actions(ActionMenu(state))
+            return []
+        })
+
+    static let command = Action(
+        name: "command", defaultKeys: [":"], label: "command",
+        description: "type a command, such as :queues or :q", scope: .everywhere,
+        group: .console,
+        run: { state in
+            state.dialog = .command(CommandPrompt(history: state.commandHistory))
+            return []
+        })
+
+    static let nextTheme = Action(
+        name: "theme", defaultKeys: ["T"], label: "theme",
+        description: "the next theme", scope: .everywhere,
+        group: .console,
+        run: { state in
+            state.nextTheme()
+            return []
+        })
+
+    static let redraw = Action(
+        name: "redraw", defaultKeys: [.control("l")], label: "redraw",
+        description: "draw the screen anew", scope: .everywhere,
+        group: .console,
+        run: { _ in [.redraw] })
+
+    static let suspend = Action(
+        name: "suspend", defaultKeys: [.control("z")], label: "suspend",
+        description: "back to the shell; fg returns", scope: .everywhere,
+        group: .console,
+        run: { $0.leave(.suspend) })
+
+    static let help = Action(
+        name: "help", defaultKeys: ["?", .function(1)], label: "help",
+        description: "this page", scope: .everywhere,
+        group: .console, footerRank: 0,
+        run: { state in
+            state.dialog = .help(top: 0)
+            return []
+        })
+
+    static let quit = Action(
+        name: "quit", defaultKeys: ["q", .control("c"), .function(10)], label: "quit",
+        description: "quit; asks first where the broker is inside", scope: .everywhere,
+        group: .console, footerRank: 0,
+        run: { $0.leave(.quit) })
+}

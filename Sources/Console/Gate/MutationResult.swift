@@ -1,0 +1,18 @@
+public import Management
+
+/// The result of a change.
+public enum MutationResult: Hashable, Sendable {
+    /// The broker accepted it.
+    case accepted
+    /// This number of messages was removed.
+    case removed(Int)
+    /// A message was published; whether any queue took it.
+    case published(routed: Bool)
+    /// Messages were read.
+    case messages([FetchedMessage])
+    /// Messages were moved or copied.
+    case moved(MoveTally, by: MoveOrder)
+
+    /// Maximum bytes read of a body to show it.
+    static let shownBytes = 50_000
+}

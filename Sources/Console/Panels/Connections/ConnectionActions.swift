@@ -1,0 +1,69 @@
+import Management
+import Monitor
+import Terminal
+
+/// The connection that a row belongs to.
+struct Client: Sendable {
+    /// The name of the connection.
+    let connection: String
+    /// Its user; nil if that is unknown.
+    let user: String?
+}
+
+extension Action {
+    /// Every panel that declares ``Panel/client`` can offer it.
+    static let closeConnection = Action(
+        name: "close-connection", defaultKeys: ["x"], label: "close",
+        description: "close the client's connection",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.closableConnection], footerRank: 2,
+        naming: .target,
+        run: { state in
+            state.act(on: state.targetClient) { $0.confirm(.closeConnection($1.connection, reason: "closed by hand")) }
+        })
+}
+
+extension Need {
+    fileprivate static let closableConnection = Need.endpoint { endpoint, state in
+        guard let user = endpoint.user, !user.has(.administrator), let owner = state.targetClient?.user,
+            owner != user.name
+        else { return nil }
+        return "it is a connection of \(owner); \(user.name) needs the tag administrator to close it"
+    }
+}
+
+extension ConsoleState {
+    fileprivate var targetClient: Client? { list.target.flatMap { panel.client($0, monitor) } }
+}
+
+extension Mutation {
+    /// Closes a client's connection by its name.
+    static func closeConnection(_ name: String, reason: String) -> Mutation {
+        Mutation(
+            words: Words(verb: "close", inProgress: "Closing", noun: "connection", title: name),
+            target: ObjectID(vhost: "", name: name),
+            logged: ["reason": .string(reason)],
+            readBlastRadius: { endpoint throws(EndpointError) in
+                let page = try await endpoint.connections(ListRequest(nameFilter: name))
+                guard let connection = page.items.first(where: { $0.name == name }) else {
+                    throw .notFound("connection '\(name)'")
+                }
+                return .closing(connection)
+            },
+            perform: { context throws(EndpointError) in
+                try await context.endpoint.closeConnection(name: name, reason: reason)
+                return .accepted
+            })
+    }
+}
+
+extension BlastRadius {
+    static func closing(_ connection: ConnectionInfo) -> BlastRadius {
+        let channels = connection.channels.map { $0 == 1 ? "1 channel" : "\(Figures.exact($0)) channels" }
+        return BlastRadius { age in
+            [
+                "The client of user \(connection.user ?? "–") loses \(channels ?? "its channels") (\(age)).",
+                "Its unacknowledged deliveries go back to their queues; most clients connect again.",
+            ]
+        }
+    }
+}

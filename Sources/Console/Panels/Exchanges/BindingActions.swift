@@ -1,0 +1,123 @@
+import Management
+import Monitor
+import Terminal
+
+extension Action {
+    /// The Queues panel offers it too: it binds the selected queue.
+    static let bind = Action(
+        name: "bind", defaultKeys: ["b"], label: "bind",
+        description: "bind a queue or an exchange to an exchange",
+        group: .change, isDangerous: true, needsSelection: true,
+        needs: [QueueCheck.notExclusive.need, .notDefaultExchange], footerRank: 7, naming: .target,
+        run: { state in
+            if let queue = state.targetQueue { return state.act(on: queue) { $0.open(.bind(to: $1, at: $0.now)) } }
+            return state.act(on: state.targetExchange) { $0.open(.bind(from: $1, at: $0.now)) }
+        })
+
+    static let unbind = Action(
+        name: "unbind", defaultKeys: ["x"], label: "unbind",
+        description: "remove the selected binding",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.selectedBinding], footerRank: 3,
+        run: { state in state.act(on: state.targetBinding) { $0.confirm(.unbind($1)) } })
+}
+
+extension Need {
+    fileprivate static let notDefaultExchange = Need { state in
+        state.targetExchange?.name == ""
+            ? "the default exchange reaches every queue by its name and takes no bindings" : nil
+    }
+
+    fileprivate static let selectedBinding = Need { state in
+        state.targetBinding == nil ? "choose a binding with ↑↓ first; the default exchange's stay" : nil
+    }
+}
+
+extension ConsoleState {
+    /// The binding that is selected in an open exchange.
+    var targetBinding: BindingInfo? { list.opened == nil ? nil : list.detail.link?.binding }
+}
+
+extension Mutation {
+    /// Adds a binding.
+    static func bind(_ binding: BindingInfo) -> Mutation {
+        Mutation(
+            words: Words(verb: "bind", inProgress: "Binding", noun: "binding", title: binding.title),
+            target: binding.target,
+            logged: binding.logged,
+            perform: { context throws(EndpointError) in
+                try await context.endpoint.bind(binding)
+                return .accepted
+            })
+    }
+
+    /// Removes a binding.
+    static func unbind(_ binding: BindingInfo) -> Mutation {
+        Mutation(
+            words: Words(verb: "unbind", inProgress: "Unbinding", noun: "binding", title: binding.title),
+            target: binding.target,
+            logged: binding.logged,
+            readBlastRadius: { endpoint throws(EndpointError) in
+                let source = ObjectID(vhost: binding.vhost, name: binding.source)
+                guard try await endpoint.bindings(.fromExchange(source)).contains(binding) else {
+                    throw .notFound("the binding from '\(binding.source)' to '\(binding.destination)'")
+                }
+                return BlastRadius { _ in [binding.removalSentence] }
+            },
+            perform: { context throws(EndpointError) in
+                try await context.endpoint.unbind(binding)
+                return .accepted
+            })
+    }
+}
+
+extension BindingInfo {
+    fileprivate var title: String { "\(source) → \(destination)" }
+
+    fileprivate var target: ObjectID { ObjectID(vhost: vhost, name: destination) }
+
+    fileprivate var logged: [String: JSONValue] {
+        [
+            "source": .string(source), "destination_type": .string(destinationType.rawValue),
+            "routing_key": .string(routingKey), "arguments": .object(arguments),
+        ]
+    }
+
+    fileprivate var removalSentence: String {
+        let key = routingKey.isEmpty ? "without a key" : "with key \(routingKey)"
+        let pairs = arguments.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+        let with = pairs.isEmpty ? "" : " and \(pairs.joined(separator: " "))"
+        return "Messages \(key)\(with) no longer go from \(source) to \(destination)."
+    }
+}
+
+extension Form {
+    /// Binds a queue or an exchange to a given exchange.
+    static func bind(from source: ObjectID, at now: Duration) -> Form {
+        Form(
+            "Bind to \(source.name)", verb: "Bind",
+            fields: [.text("queue"), .choice("kind", ["queue", "exchange"]), .text("key"), .text("arguments")], at: now
+        ) { fields throws(Problem) in
+            if fields[0].text.isEmpty { throw Problem(0, "name the queue or exchange that messages go to") }
+            try check(key: fields[2].text, field: 2)
+            return .bind(
+                BindingInfo(
+                    vhost: source.vhost, source: source.name, destination: fields[0].text,
+                    destinationType: fields[1].text == "queue" ? .queue : .exchange, routingKey: fields[2].text,
+                    arguments: try arguments(fields[3].text, field: 3)))
+        }
+    }
+
+    /// Binds a given queue to an exchange.
+    static func bind(to queue: QueueID, at now: Duration) -> Form {
+        Form(
+            "Bind \(queue.name)", verb: "Bind", fields: [.text("exchange"), .text("key"), .text("arguments")], at: now
+        ) { fields throws(Problem) in
+            if fields[0].text.isEmpty { throw Problem(0, "name the exchange that messages come from") }
+            try check(key: fields[1].text, field: 1)
+            return .bind(
+                BindingInfo(
+                    vhost: queue.vhost, source: fields[0].text, destination: queue.name, routingKey: fields[1].text,
+                    arguments: try arguments(fields[2].text, field: 2)))
+        }
+    }
+}

@@ -1,0 +1,38 @@
+import Management
+import Monitor
+
+extension ConsoleState {
+    /// The selected or open queue.
+    var targetQueue: QueueID? { target(as: ObjectRef.queue) }
+
+    /// The open or selected queue as it was last read: in the list, or by itself if that is newer or the queue is not
+    /// listed.
+    var knownQueue: QueueInfo? {
+        guard let id = targetQueue, var queue = readQueue(id) else { return nil }
+        if let detail = monitor.detail.value, detail.target == .quorumQueue(id) { queue.follow(detail.replicas) }
+        return queue
+    }
+
+    /// The same queue with what its figures mean.
+    var targetRow: QueueRow? { knownQueue.map { QueueRow($0, seen: monitor.history.queue($0.id)) } }
+
+    private func readQueue(_ id: QueueID) -> QueueInfo? {
+        let row = queues.selection?.id == id ? queues.selectedRow : queues.rows.first { $0.ref.id == id }
+        guard let detail = monitor.queue.value, detail.id == id else { return row?.queue }
+        if let row, let (listed, detailed) = both(monitor.queues.sampledAt, monitor.queue.sampledAt), listed > detailed
+        {
+            return row.queue
+        }
+        return detail
+    }
+}
+
+extension QueueInfo {
+    /// Takes the members from their own state: RabbitMQ (4.3.6) still reports a leader that was removed.
+    fileprivate mutating func follow(_ replicas: [ReplicaStatus]) {
+        guard !replicas.isEmpty else { return }
+        members = replicas.map(\.node)
+        online = online?.filter { members?.contains($0) == true }
+        leader = replicas.first { $0.state == "leader" }?.node ?? leader
+    }
+}

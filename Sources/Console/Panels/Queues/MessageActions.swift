@@ -1,0 +1,113 @@
+import Management
+import Monitor
+import Terminal
+
+/// Reading and moving the messages of a queue.
+extension Action {
+    static let getMessages = Action(
+        name: "get", defaultKeys: ["m"], label: "get",
+        description: "get messages: look at them, or take them",
+        group: .change, isDangerous: true, needsSelection: true,
+        needs: readable(unlessStream: "a stream is read by consumers alone"), footerRank: 7, naming: .target,
+        run: { state in
+            let warning = RequeueEffect(state.knownQueue, state.monitor.capabilities).warning
+            return state.act(on: state.targetQueue) { $0.open(.getMessages(from: $1, warning: warning, at: $0.now)) }
+        })
+
+    static let move = Action(
+        name: "move", defaultKeys: ["M"], label: "move",
+        description: "move or copy messages: to a queue, an exchange, their origin",
+        group: .change, isDangerous: true, needsSelection: true,
+        needs: readable(unlessStream: "messages cannot be taken out of a stream") + [.noRunningMove], footerRank: 8,
+        naming: .target,
+        run: { state in
+            let requeue = RequeueEffect(state.knownQueue, state.monitor.capabilities)
+            return state.act(on: state.targetQueue) { $0.open(.move(from: $1, requeue, at: $0.now)) }
+        })
+
+    private static func readable(unlessStream reason: String) -> [Need] {
+        [QueueCheck.notExclusive, .reachable, .noStream(reason)].map(\.need)
+    }
+}
+
+extension Mutation {
+    /// Reads messages from a queue: they are put back as redelivered, or removed.
+    static func getMessages(_ id: QueueID, count: Int, mode: AckMode) -> Mutation {
+        Mutation(
+            words: Words(verb: "get from", inProgress: "Reading from", noun: "queue", title: id.name),
+            target: id,
+            logged: ["count": .integer(count), "ackmode": .string(mode.rawValue)],
+            perform: { context throws(EndpointError) in
+                let messages = try await context.endpoint.getMessages(
+                    vhost: id.vhost, queue: id.name, count: count, mode: mode, truncate: MutationResult.shownBytes)
+                return .messages(messages)
+            },
+            didEnd: { state, result in
+                guard case .success(.messages(let messages)) = result, !messages.isEmpty else { return }
+                // The messages may be gone from the queue, so show them in any case: at once, or after the open dialog.
+                state.unseenMessages.append(MessagesView(id, messages, areThere: mode != .remove))
+            })
+    }
+
+    /// Moves or copies messages in the background, over AMQP.
+    static func move(_ order: MoveOrder) -> Mutation {
+        Mutation(
+            words: Words(
+                verb: order.keeps ? "copy from" : "move from", inProgress: order.keeps ? "Copying from" : "Moving from",
+                noun: "queue", title: "\(order.from.name) to \(order.target.words)"),
+            target: order.from,
+            logged: [
+                "to": .string(order.target.words), "keeps": .bool(order.keeps),
+                "count": order.count == MoveOrder.all ? "all" : .integer(order.count),
+            ],
+            request: order,
+            refusal: { state in Need.noRunningMove.refusal(state).map { "move: \($0)" } },
+            willStart: { state in
+                state.moving = MoveUnderWay(order: order, startedAt: state.now)
+                // The progress has a line of its own.
+                state.receipt = nil
+                return []
+            },
+            perform: { context throws(EndpointError) in
+                guard let mover = context.mover else { throw .notBegun("the move", reason: "no AMQP address is known") }
+                return .moved(try await mover.move(order, at: context.endpoint, report: context.report), by: order)
+            },
+            isStoppable: true,
+            didEnd: { state, _ in
+                if state.moving?.isStopping == true { state.receipt?.text += "; stopped" }
+                state.moving = nil
+            })
+    }
+}
+
+extension ConsoleState {
+    /// Handles a key in the view of messages.
+    mutating func press(_ key: Key, in messages: MessagesView) {
+        var messages = messages
+        let inner = DialogView.pageSize(size)
+        if key == "e" { return edit(messages, width: inner.columns) }
+        if messages.press(key, rows: inner.rows, width: inner.columns) {
+            dialog = .messages(messages)
+        } else {
+            closeDialog()
+        }
+    }
+
+    /// Opens the form to edit the message on top.
+    private mutating func edit(_ messages: MessagesView, width: Int) {
+        guard let message = messages.message(width: width) else { return }
+        if let refusal = gate.refusal(at: now) {
+            receipt = .note("edit: \(refusal)")
+        } else if !messages.areThere {
+            receipt = .note("edit: it was taken out of the queue; publish it anew")
+        } else {
+            do throws(Form.Problem) {
+                let queue = monitor.queues.value?.items.first { $0.id == messages.queue }
+                dialog = .form(
+                    try .edit(message, in: messages.queue, RequeueEffect(queue, monitor.capabilities), at: now))
+            } catch {
+                receipt = .note("edit: \(error.text)")
+            }
+        }
+    }
+}

@@ -1,0 +1,123 @@
+import Management
+import Monitor
+import Terminal
+
+/// Declaring, purging and deleting queues.
+extension Action {
+    static let declareQueue = Action(
+        name: "declare", defaultKeys: ["c"], label: "declare",
+        description: "declare a queue",
+        group: .change, isDangerous: true, footerRank: 2,
+        run: { state in
+            let vhost = state.pageRequest.vhost ?? state.queues.selection?.id.vhost ?? "/"
+            return state.open(
+                .declareQueue(
+                    vhost: vhost, among: state.monitor.vhosts.value ?? [], endpoint: state.monitor.capabilities,
+                    at: state.now))
+        })
+
+    private static let purgeChecks: [QueueCheck] = [
+        .notExclusive, .reachable, .noStream("a stream drops messages by age and size alone"),
+    ]
+
+    static let purgeQueue = Action(
+        name: "purge", defaultKeys: ["p"], label: "purge",
+        description: "remove the queue's ready messages",
+        group: .change, isDangerous: true, needsSelection: true, needs: purgeChecks.map(\.need), footerRank: 3,
+        naming: .target,
+        run: { $0.askToChangeQueues("purge", purgeChecks, Mutation.purgeQueue) })
+
+    static let deleteQueue = Action(
+        name: "delete", defaultKeys: [.control("d")], label: "delete",
+        description: "delete the queue with its messages",
+        group: .change, isDangerous: true, needsSelection: true, needs: [QueueCheck.notExclusive.need], footerRank: 4,
+        naming: .target,
+        run: { $0.askToChangeQueues("delete", [.notExclusive]) { .deleteQueue($0, ifEmpty: false, ifUnused: false) } })
+
+    static let undo = Action(
+        name: "undo", defaultKeys: ["u"], label: "undo",
+        description: "declare the queue deleted last again",
+        group: .change, isDangerous: true,
+        needs: [Need { $0.undoable.isEmpty ? "no single queue was deleted here" : nil }],
+        run: { $0.askUndo() })
+}
+
+extension ConsoleState {
+    /// Asks before a change of the marked queues, or else of the selected one.
+    fileprivate mutating func askToChangeQueues(
+        _ verb: String, _ checks: [QueueCheck], _ mutation: (QueueID) -> Mutation
+    ) -> [Effect] {
+        guard actsOnMarks else { return act(on: targetQueue) { $0.confirm(mutation($1)) } }
+        askBulk(verb, checks, mutation)
+        return []
+    }
+
+    /// Asks before purging or deleting the marked queues. Queues that cannot be changed are left out, and the question
+    /// names them.
+    private mutating func askBulk(_ verb: String, _ checks: [QueueCheck], _ mutation: (QueueID) -> Mutation) {
+        func refusal(_ queue: QueueInfo) -> String? { checks.compactMap { $0.refusal(queue, self) }.first }
+        let all = markedRows.compactMap(\.queue)
+        let marked = all.filter { refusal($0) == nil }
+        let leftOut = all.first { refusal($0) != nil }
+        let ready = marked.reduce(0) { $0.addingReportingOverflow($1.messagesReady ?? 0).partialValue }
+        let unacked = marked.reduce(0) { $0.addingReportingOverflow($1.messagesUnacknowledged ?? 0).partialValue }
+        let unknown = marked.count { both($0.messagesReady, $0.messagesUnacknowledged) == nil }
+        func figure(_ count: Int) -> String { (unknown > 0 ? "at least " : "") + Figures.exact(count) }
+        func words(_ count: Int) -> String { count == 1 ? "1 queue" : "\(Figures.exact(count)) queues" }
+        let count = words(marked.count)
+        let names = marked.prefix(3).map(\.name).joined(separator: ", ") + (marked.count > 3 ? " …" : "")
+        let loss =
+            verb == "purge"
+            ? "They lose \(figure(ready)) ready; \(figure(unacked)) unacked stay"
+            : "They go with \(figure(ready)) ready and \(figure(unacked)) unacked"
+        var others: [String] = []
+        if let leftOut, let reason = refusal(leftOut) {
+            let rest = all.count - marked.count - 1
+            let more = rest > 0 ? ", and \(Figures.exact(rest)) more" : ""
+            others.append("Left out: \(leftOut.name) (\(reason))\(more).")
+        }
+        let isMuch = ready.addingReportingOverflow(unacked).partialValue > BlastRadius.typedNameLimit
+        let doubt: String? =
+            unknown > 0 ? "The broker gives no figures for \(words(unknown))" : isMuch ? "So many messages" : nil
+        ask(
+            BulkDialog(
+                "\(verb.capitalizedFirst) \(count)?",
+                button: verb.capitalizedFirst, mutations: marked.map { mutation($0.id) },
+                doubt: doubt, listedAt: monitor.queues.sampledAt, at: now
+            ) { [others] age in ["\(count): \(names).", "\(loss) (as listed \(age) ago)."] + others })
+    }
+}
+
+extension Form {
+    /// Declares a queue. The form refuses only what RabbitMQ would refuse.
+    static func declareQueue(
+        vhost: String, among vhosts: [VhostInfo] = [], endpoint: EndpointCapabilities?, at now: Duration
+    ) -> Form {
+        // Most clients declare classic queues without a type, and most brokers refuse that if the queue was declared
+        // with one (406). RabbitMQ adds the vhost's default type to such declarations, so there the type must be named.
+        // In RabbitMQ 4 every vhost has one, also if the broker does not say so.
+        let isRabbitMQ4 = endpoint?.product == .rabbitMQ && endpoint?.isAtLeast(4, 0) == true
+        let withDefaultType = Set(vhosts.filter { $0.defaultQueueType != nil }.map(\.name))
+        return Form(
+            "Declare a queue", verb: "Declare",
+            fields: [
+                .text("name"), .text("vhost", vhost), .choice("type", endpoint?.queueTypes ?? ["classic"]),
+                .flag("durable", true),
+                .flag("auto-delete", false), .text("arguments"),
+            ], at: now
+        ) { fields throws(Problem) in
+            try check(name: fields[0].text, field: 0, what: "a queue")
+            if fields[1].text.isEmpty { throw Problem(1, "a vhost is needed; the default one is \"/\"") }
+            let type = fields[2].text
+            if type != "classic", !fields[3].isOn { throw Problem(3, "a \(type) queue is always durable") }
+            if type != "classic", fields[4].isOn { throw Problem(4, "a \(type) queue cannot delete itself") }
+            let namesClassic = isRabbitMQ4 || withDefaultType.contains(fields[1].text)
+            return .declareQueue(
+                QueueID(vhost: fields[1].text, name: fields[0].text),
+                QueueSettings(
+                    durable: fields[3].isOn, autoDelete: fields[4].isOn,
+                    type: type == "classic" && !namesClassic ? nil : type,
+                    arguments: try arguments(fields[5].text, field: 5)))
+        }
+    }
+}

@@ -1,0 +1,112 @@
+import Management
+import Terminal
+
+extension Mutation {
+    /// Declares a queue.
+    static func declareQueue(_ id: QueueID, _ settings: QueueSettings) -> Mutation {
+        Mutation(
+            words: Words(verb: "declare", inProgress: "Declaring", noun: "queue", title: id.name),
+            target: id,
+            logged: [
+                "durable": .bool(settings.durable), "auto_delete": .bool(settings.autoDelete),
+                "arguments": .object(settings.arguments),
+            ],
+            request: settings,
+            perform: { context throws(EndpointError) in
+                try await context.endpoint.declareQueue(vhost: id.vhost, name: id.name, settings: settings)
+                return .accepted
+            })
+    }
+
+    /// Removes a queue's ready messages.
+    static func purgeQueue(_ id: QueueID) -> Mutation {
+        Mutation(
+            words: Words(verb: "purge", inProgress: "Purging", noun: "queue", title: id.name),
+            target: id,
+            readBlastRadius: { endpoint throws(EndpointError) in
+                .purging(try await endpoint.queue(vhost: id.vhost, name: id.name))
+            },
+            perform: { context throws(EndpointError) in
+                let count = try await context.endpoint.purgeQueue(vhost: id.vhost, name: id.name)
+                return count.map(MutationResult.removed) ?? .accepted
+            })
+    }
+
+    /// Deletes a queue with its messages; with a condition only if it is empty or unused.
+    static func deleteQueue(_ id: QueueID, ifEmpty: Bool, ifUnused: Bool) -> Mutation {
+        Mutation(
+            words: Words(verb: "delete", inProgress: "Deleting", noun: "queue", title: id.name),
+            target: id,
+            logged: ["if_empty": .bool(ifEmpty), "if_unused": .bool(ifUnused)],
+            readBlastRadius: { endpoint throws(EndpointError) in
+                let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
+                return .deleting(queue, bindings: try await endpoint.bindings(.toQueue(id)))
+            },
+            options: [
+                Option(label: "only if it is empty", isOn: ifEmpty) {
+                    deleteQueue(id, ifEmpty: !ifEmpty, ifUnused: ifUnused)
+                },
+                Option(label: "only if it has no consumers", isOn: ifUnused) {
+                    deleteQueue(id, ifEmpty: ifEmpty, ifUnused: !ifUnused)
+                },
+            ],
+            perform: { context throws(EndpointError) in
+                try await context.endpoint.deleteQueue(
+                    vhost: id.vhost, name: id.name, ifEmpty: ifEmpty, ifUnused: ifUnused)
+                return .accepted
+            },
+            removes: .queue(id))
+    }
+}
+
+extension BlastRadius {
+    static func purging(_ queue: QueueInfo) -> BlastRadius {
+        BlastRadius(lostMessages: queue.messagesReady) { age in
+            var sentences = ["\(number(queue.messagesReady)) ready will go (\(age))."]
+            if queue.messagesUnacknowledged != 0 {
+                sentences.append(
+                    "\(number(queue.messagesUnacknowledged)) unacked stay with their consumers and may return.")
+            }
+            return sentences
+        }
+    }
+
+    static func deleting(_ queue: QueueInfo, bindings: [BindingInfo]) -> BlastRadius {
+        let (ready, unacked) = (queue.messagesReady, queue.messagesUnacknowledged)
+        return BlastRadius(
+            lostMessages: both(ready, unacked).map { $0.addingReportingOverflow($1).partialValue },
+            // RabbitMQ accepts `if-empty` and `if-unused` for classic queues only.
+            allowsOptions: queue.type == nil || queue.type == "classic", undo: .declaring(queue, bindings: bindings)
+        ) { age in
+            var sentences = ["The queue goes with \(number(ready)) ready and \(number(unacked)) unacked (\(age))."]
+            if let consumers = queue.consumers, consumers > 0 {
+                sentences.append(consumers == 1 ? "1 consumer is cancelled." : "\(consumers) consumers are cancelled.")
+            }
+            if queue.durable == true { sentences.append("Its bindings go too; its messages cannot be brought back.") }
+            return sentences
+        }
+    }
+
+    private static func number(_ count: Int?) -> String { count.map(Figures.exact) ?? "an unknown number of" }
+}
+
+extension Undo {
+    /// Declares a deleted queue again, then its bindings.
+    static func declaring(_ queue: QueueInfo, bindings: [BindingInfo]) -> Undo {
+        // If a classic queue was declared without a type, it must be declared so again: otherwise the broker refuses the
+        // declarations of its clients (406).
+        let settings = QueueSettings(
+            durable: queue.durable ?? true, autoDelete: queue.autoDelete ?? false,
+            type: queue.type == "classic" ? nil : queue.type, arguments: queue.arguments)
+        let binds = bindings.filter { !$0.source.isEmpty }.map(Mutation.bind)
+        return Undo(
+            target: queue.id, hint: "declares it again",
+            question: "Declare \(TextWidth.cutMiddle(queue.name, 40)) again?", button: "Declare",
+            sentences: [
+                "With the same settings and \(binds.count == 1 ? "1 binding" : "\(binds.count) bindings").",
+                "Its messages are gone, and its consumers must subscribe again.",
+            ], steps: [.declareQueue(queue.id, settings)] + binds,
+            refusal: queue.exclusive == true
+                ? "\(queue.name) was exclusive to its connection and cannot be declared for it" : nil)
+    }
+}
