@@ -81,10 +81,6 @@ public struct MonitorState: Sendable {
     /// Whether the endpoint records a timeline of its cluster itself.
     public var recordsTimeline: Bool { capabilities?.recordsTimeline == true }
 
-    /// Which part of the queues is loaded: the console can sort and filter only that part.
-    public var queueScope: ListScope? {
-        queues.value.map { ListScope(loaded: $0.itemCount, filtered: $0.filteredCount, total: $0.totalCount) }
-    }
 }
 
 /// Which part of a list is loaded.
@@ -99,10 +95,16 @@ public struct ListScope: Hashable, Sendable {
     /// Whether all that passes the filter is loaded.
     public var isWhole: Bool { loaded >= filtered }
 
-    /// A scope.
+    /// Creates a scope from its three counts.
     public init(loaded: Int, filtered: Int, total: Int) {
         self.loaded = loaded
         self.filtered = filtered
         self.total = total
     }
+
+}
+
+extension Page {
+    /// Which part of its list is loaded: the console can sort and filter only that part.
+    public var scope: ListScope { ListScope(loaded: itemCount, filtered: filteredCount, total: totalCount) }
 }

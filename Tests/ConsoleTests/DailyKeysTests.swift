@@ -105,7 +105,7 @@ func sortMenu() throws {
     _ = state.press(["s"])
     #expect(state.lines.contains { $0.contains("▲ CHANNEL") } && state.lines.contains { $0.contains("UNCONF") })
     _ = state.press(["j", "j", "j", "j", .enter])
-    #expect(state[.channels].sortColumn == 4 && state[.channels].isDescending)
+    #expect(state[.channels].order == ListOrder(key: 4, isDescending: true))
     #expect(state[.channels].rows.first?.ref == .channel(Fixture.channels[0].name))
 }
 

@@ -246,3 +246,12 @@ func absentCounters() throws {
     #expect(lines.contains { $0.contains("━ in 5.0  ━ delivered 0  ━ acked 0") })
     #expect(lines[5].contains("5.0      0      0"))
 }
+
+@Test("the tab of the open panel is shown at every width, and all tabs fit in 80 columns", arguments: Panel.all)
+func tabsFit(panel: Panel) throws {
+    for columns in [40, 41, 55, 79, 80] {
+        let tabs = try Fixture.console(columns: columns, rows: 10, panel: panel).lines[1]
+        #expect(tabs.contains("\(panel.key.name)[\(panel.tab)]"), "\(columns) columns: \(tabs)")
+        if columns == 80 { #expect(Panel.all.allSatisfy { tabs.contains($0.tab) }) }
+    }
+}

@@ -96,7 +96,7 @@ func keyFilePlaces() throws {
 func reboundConsole() throws {
     let map = try KeyFile.parse(
         "purge: X\nhelp: F2\noverview: F3\nup: W\ndown: e\nopen: o\nproblems: []\n", file: "keys.yaml")
-    var state = try Fixture.console(keys: map)
+    var state = try Fixture.console(columns: 90, keys: map)
     #expect(state.lines[1].hasPrefix(" F3 Over  2[Queues]") && state.lines[1].hasSuffix("F2 help"))
     #expect(state.lines[23].contains("X purge") && state.lines[23].contains("F2 help"))
     _ = state.press(["e", "e", "W"])

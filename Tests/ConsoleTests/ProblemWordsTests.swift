@@ -77,7 +77,7 @@ func unknownRates() throws {
     for isMeasured in [true, false] {
         if !isMeasured { (queue.messageStats, channel.messageStats) = (nil, nil) }
         let state = try Fixture.console(monitor: Fixture.monitor(queues: [queue]))
-        #expect(state.queues.rows[0].isStalled == isMeasured)
+        #expect(state.queues.rows[0].isUrgent == isMeasured)
         #expect((ChannelRows.finding(channel) == .full) == isMeasured)
     }
 }

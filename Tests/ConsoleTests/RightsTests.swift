@@ -52,7 +52,7 @@ func emptyVhosts() throws {
         forgetRows(&monitor)
         monitor.vhosts.value = []
     }
-    #expect(state.lines[6].hasPrefix(" No queues that this user may see: no permission in any vhost."))
+    #expect(state.lines[5].hasPrefix(" No queues that this user may see: no permission in any vhost."))
     #expect(
         try console(.management, .queues, forgetRows).lines[6].hasPrefix(
             " There are no queues in the vhosts of user ann."))

@@ -60,6 +60,6 @@ func deletedVhost() throws {
     monitor.queues = Sample()
     monitor.queues.error = .notFound("vhost 'test'")
     _ = state.update(.monitor(monitor), at: state.now)
-    #expect(state.lines.contains { $0.contains("vhost 'test' does not exist, or this user may not see it.") })
+    #expect(state.lines.contains { $0.contains("vhost 'test' does not exist, or this user may not see it") })
     #expect(!state.lines.contains { $0.contains("There are no queues") || $0.contains("loading") })
 }

@@ -56,7 +56,7 @@ import Testing
             }
             #expect(state.endpoint == "demo@local")
             #expect(state.nodes.value?.map(\.name) == ["a", "b"])
-            #expect(state.queueScope == ListScope(loaded: 2, filtered: 2, total: 2))
+            #expect(state.queues.value?.scope == ListScope(loaded: 2, filtered: 2, total: 2))
             let age = try #require(state.queues.age(at: client.now))
             #expect(age >= .zero && age < .seconds(10))
         }
@@ -85,8 +85,8 @@ import Testing
             #expect(sorted.queues.value?.items.map(\.name) == ["q1", "q2", "q0"])
             client.list(QueuePageRequest(pageSize: 1, sort: .messagesReady, nameFilter: "q"))
             let cut = try await log.state { $0.queues.value?.items.count == 1 }
-            #expect(cut.queueScope == ListScope(loaded: 1, filtered: 3, total: 3))
-            #expect(cut.queueScope?.isWhole == false)
+            #expect(cut.queues.value?.scope == ListScope(loaded: 1, filtered: 3, total: 3))
+            #expect(cut.queues.value?.scope.isWhole == false)
         }
     }
 

@@ -161,7 +161,7 @@ extension Action {
         description: "choose what to sort by", scope: .lists,
         group: .list, footerRank: 6,
         run: { state in
-            state.dialog = .sort(SortMenu(state))
+            state.dialog = SortMenu(state).map(Dialog.sort)
             return []
         })
 

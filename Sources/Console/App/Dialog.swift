@@ -70,34 +70,21 @@ struct VhostMenu: Sendable {
 
 /// The menu of sort orders.
 struct SortMenu: Sendable {
-    /// Something to sort by.
-    enum Choice: Hashable, Sendable {
-        /// A field that the broker sorts queues by.
-        case field(QueueSortField)
-        /// A column of a list that is sorted here.
-        case column(Int)
-    }
-
-    let choices: [(choice: Choice, title: String)]
-    /// The current sort order of the list.
-    let current: (choice: Choice, isDescending: Bool)?
+    let keys: [SortKey]
+    /// The current order of the list.
+    let current: ListOrder?
+    /// An index of ``keys``.
     var cursor: Int
 
-    init(_ state: ConsoleState) {
-        if let listing = state.panel.listing, !listing.isPaged {
-            choices = listing.columns.enumerated().map { (.column($0.offset), $0.element.title) }
-            current = state.list.sortColumn.map { (.column($0), state.list.isDescending) }
-        } else {
-            choices = QueueSortField.allCases.map { (.field($0), $0.words) }
-            current = state.pageRequest.sort.map { (.field($0), state.pageRequest.descending) }
-        }
-        let now = current
-        cursor = choices.firstIndex { $0.choice == now?.choice } ?? 0
+    /// The menu of the open list; nil if the panel is no list.
+    init?(_ state: ConsoleState) {
+        guard let keys = state.panel.listing?.sortKeys, !keys.isEmpty else { return nil }
+        self.keys = keys
+        current = state.wantedOrder
+        cursor = current?.key ?? 0
     }
 
-    var choice: Choice { choices[cursor].choice }
-
-    mutating func move(_ step: Int) { cursor = (cursor + step + choices.count) % choices.count }
+    mutating func move(_ step: Int) { cursor = (cursor + step + keys.count) % keys.count }
 }
 
 /// The question before quitting or suspending a console whose broker runs in this process.

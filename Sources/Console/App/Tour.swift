@@ -11,6 +11,17 @@ enum Tour: Int, CaseIterable, Sendable {
         allCases.filter { ($0 != .crash && $0 != .restart) || state.hasClusterToHurt }
     }
 
+    /// The place to which the step leads.
+    private var place: Place? {
+        switch self {
+        case .queues: .panel(.queues)
+        case .stuck: .detail(.queues)
+        case .exchanges: .panel(.exchanges)
+        case .clients: .panel(.channels)
+        case .crash, .restart, .done: nil
+        }
+    }
+
     /// What to do now: the next key, also in the dialogs on the way.
     func text(_ state: ConsoleState) -> String {
         func key(_ action: Action) -> String { state.keyName(of: action) }
@@ -23,7 +34,7 @@ enum Tour: Int, CaseIterable, Sendable {
         case .stuck: "payments is stuck: choose it with \(key(.down)), press \(key(.open))"
         case .exchanges: "press \(key(.show(.exchanges))): audit reaches no queue, orders two"
         case .clients: "press \(key(.show(.channels))): which publishers ask for confirms"
-        case .crash where state.panel == .nodes: "choose a node and press \(key(.faultMenu)) to crash it"
+        case .crash where state.place.offers(.faultMenu): "choose a node and press \(key(.faultMenu)) to crash it"
         case .crash: "press \(key(.show(.nodes))) for the nodes: one of them will crash"
         case .restart: "press \(key(.restartNode)) to restart \(state.deadNode ?? "the node") and watch it catch up"
         case .done: "that was it: \(key(.help)) lists every key, \(key(.quit)) leaves"
@@ -33,10 +44,8 @@ enum Tour: Int, CaseIterable, Sendable {
     /// Whether the user has reached the goal of this step.
     func isReached(by state: ConsoleState) -> Bool {
         switch self {
-        case .queues: state.panel == .queues
-        case .stuck: state.place == .detail(.queues) && state.queues.opened?.name == "payments"
-        case .exchanges: state.panel == .exchanges
-        case .clients: state.panel == .channels
+        case .queues, .exchanges, .clients: place == .panel(state.panel)
+        case .stuck: place == state.place && state.list.opened?.name == "payments"
         case .crash: state.deadNode != nil
         case .restart: state.monitor.clusterNodes.allSatisfy(\.isServing)
         case .done: false

@@ -47,7 +47,9 @@ extension ConsoleState {
     /// queues.
     private var wantedQueues: QueuePageRequest {
         var request = pageRequest
-        if panel != .queues, !request.nameFilter.isEmpty { (request.nameFilter, request.page) = ("", 1) }
+        if panel.listing?.arranger.sendsFilter != true, !request.nameFilter.isEmpty {
+            (request.nameFilter, request.page) = ("", 1)
+        }
         return request
     }
 
@@ -73,8 +75,7 @@ extension ConsoleState {
         _ = leavePast()
         pageRequest.vhost = vhost
         pageRequest.page = 1
-        // Nodes belong to no vhost.
-        for panel in Panel.all where panel != .nodes { self[panel].opened = nil }
+        for panel in Panel.all where panel.isPerVhost { self[panel].opened = nil }
         cameFrom = []
         monitor.forgetLists()
         arrive()

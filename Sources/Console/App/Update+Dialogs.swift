@@ -114,10 +114,7 @@ extension ConsoleState {
         case .down, "j", "s": menu.move(1)
         case .enter:
             closeDialog()
-            switch menu.choice {
-            case .field(let field): return sort(by: field)
-            case .column(let column): return sort(by: column)
-            }
+            return sort(byKey: menu.cursor)
         case .escape, "q", .control("c"):
             closeDialog()
             return []

@@ -22,7 +22,7 @@ extension ConsoleState {
         }
         guard place.isList else { return [] }
         let layout = ListLayout(size)
-        if row == layout.heads { return tableLayout.index(at: column).map { sort(by: $0) } ?? [] }
+        if row == layout.heads { return tableLayout.index(at: column).map { sort(byColumn: $0) } ?? [] }
         let index = list.top(height: layout.rowCount) + row - layout.firstRow
         guard row >= layout.firstRow, row < layout.firstRow + layout.rowCount, list.rows.indices.contains(index)
         else { return [] }

@@ -19,23 +19,10 @@ extension ConsoleState {
     private mutating func moveInList(by step: Int) -> [Effect] {
         let before = list.selection
         let isAtEnd = step > 0 ? list.cursor >= list.rows.count - 1 : list.cursor == 0
-        if abs(step) == 1, isAtEnd, turnPage(step) { return [.list(pageRequest)] }
+        if abs(step) == 1, isAtEnd, let effects = panel.listing?.arranger.turnPage(step, &self) { return effects }
         list.move(by: step)
         if list.selection != before { selectedAt = now }
         return []
-    }
-
-    /// Requests the next or previous page of the list, if there is one; returns whether the request changed.
-    private mutating func turnPage(_ step: Int) -> Bool {
-        // If the requested page has vanished, the broker gives the first page or an empty one.
-        guard panel.listing?.isPaged == true, let page = monitor.queues.value,
-            page.page == pageRequest.page || pageRequest.page > page.pageCount
-        else { return false }
-        let wanted = min(page.page + step, page.pageCount)
-        guard wanted >= 1, wanted != page.page else { return false }
-        pageRequest.page = wanted
-        list.land(afterTurning: step)
-        return true
     }
 
     /// Turns to the next part of a detail.

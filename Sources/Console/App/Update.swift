@@ -43,9 +43,8 @@ extension ConsoleState {
 
     /// When the screen changes without an event: the runner sends a tick no later than then.
     public var nextTick: Duration {
-        var next = now + Self.ageStep
-        if targetQueue != detailAsked { next = min(next, max(now, selectedAt + Self.restTime)) }
-        return next
+        let rested = selectedAt + Self.restTime
+        return rested > now ? min(now + Self.ageStep, rested) : now + Self.ageStep
     }
 
     /// Closes a dialog for a change after the endpoint has changed: the change was meant for the old one.
@@ -63,30 +62,21 @@ extension ConsoleState {
     mutating func arrive() {
         var typed: String?
         if case .filter(let field) = dialog { typed = field.text }
-        let frozen = dialog?.freezesRows == true
-        // The overview shows queues too, and no panel may keep those of the previous vhost.
-        if panel != .queues { queues.arrive(monitor, preview: nil, frozen: frozen) }
-        list.arrive(monitor, preview: typed, frozen: frozen)
-        if past.shownTime == nil { failover.arrive(monitor, width: FailoverView.cellCount(size)) }
+        list.arrive(monitor, preview: typed, frozen: dialog?.freezesRows == true)
+        for panel in Panel.all { panel.afterAnswer(&self) }
         if let ref = list.opened, let detail = panel.detail(ref, self) { list.detail.settle(detail.lines) }
     }
 
     /// Work after every event.
     private mutating func settle() -> [Effect] {
         if dialog == nil, !unseenMessages.isEmpty { dialog = .messages(unseenMessages.removeFirst()) }
-        followLoss()
         var effects = followDialog()
         list.settleWindow(height: ListLayout(size).rowCount)
         if wantedDetail != detailOpened {
             detailOpened = wantedDetail
             effects.append(.open(wantedDetail))
         }
-        if targetQueue != detailAsked,
-            targetQueue == nil || list.opened != nil || now - selectedAt >= Self.restTime
-        {
-            detailAsked = targetQueue
-            effects.append(.select(targetQueue))
-        }
+        for panel in Panel.all { effects += panel.afterEvent(&self) }
         if case .confirm(var confirmation) = dialog {
             let ticket = nextTicket()
             if confirmation.wantsReading(at: now, as: ticket) {

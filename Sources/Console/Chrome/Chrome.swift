@@ -42,46 +42,39 @@ enum Chrome {
     }
 
     private static func drawTabs(_ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
-        var pen = 1
-        for panel in tabs(state) {
+        let tabs = tabs(state, width: canvas.size.columns)
+        for (panel, columns) in tabs {
             let isOpen = panel == state.panel
-            guard pen + TextWidth.of(panel.tab) + 4 <= canvas.size.columns else { break }
-            pen += canvas.put(state.keyName(of: .show(panel)), .key, column: pen, row: row)
+            let key = canvas.put(state.keyName(of: .show(panel)), .key, column: columns.lowerBound, row: row)
             let title = isOpen ? "[\(panel.tab)]" : " \(panel.tab) "
-            pen += canvas.put(title, isOpen ? .title : .dim, column: pen, row: row) + tabGap
+            canvas.put(title, isOpen ? .title : .dim, column: columns.lowerBound + key, row: row)
         }
-        let hint = helpHint(state)
-        if !state.isSnapshot, pen + TextWidth.of(hint) + 1 < canvas.size.columns {
+        let hint = state.keyName(of: .help) + " help"
+        if !state.isSnapshot, (tabs.last?.columns.upperBound ?? 0) + TextWidth.of(hint) + 2 < canvas.size.columns {
             canvas.put(hint, .dim, endingAt: canvas.size.columns - 1, row: row)
         }
     }
 
-    private static let tabGap = 1
-
-    private static func helpHint(_ state: ConsoleState) -> String { state.keyName(of: .help) + " help" }
-
-    /// The panels that have a tab. If there is no room for all and the help hint, some have one only while they are open.
-    private static func tabs(_ state: ConsoleState) -> [Panel] {
-        let all = Panel.all
-        let width = all.reduce(1) {
-            $0 + TextWidth.of(state.keyName(of: .show($1))) + TextWidth.of($1.tab) + 2 + tabGap
+    /// The tabs that fit, with their columns. The last tabs are left out first, but never that of the open panel.
+    private static func tabs(_ state: ConsoleState, width: Int) -> [(panel: Panel, columns: Range<Int>)] {
+        // A tab is its key, and its title between brackets or blanks. One blank comes before each tab.
+        func size(_ panel: Panel) -> Int { TextWidth.of(state.keyName(of: .show(panel))) + TextWidth.of(panel.tab) + 2 }
+        var panels = Panel.all
+        while panels.reduce(0, { $0 + 1 + size($1) }) > width, let last = panels.lastIndex(where: { $0 != state.panel })
+        {
+            panels.remove(at: last)
         }
-        let isRoom = width + TextWidth.of(helpHint(state)) + 1 < state.size.columns
-        return isRoom ? all : all.filter { !$0.yieldsTab || $0 == state.panel }
+        var end = 0
+        return panels.map { panel in
+            let start = end + 1
+            end = start + size(panel)
+            return (panel, start..<end)
+        }
     }
 
-    /// The tab at a place of the tab line.
+    /// The tab at a column of the tab line.
     static func tab(at column: Int, of state: ConsoleState) -> Panel? {
-        var start = 1
-        for panel in tabs(state) {
-            // A tab without room is not drawn, so it cannot be clicked.
-            guard start + TextWidth.of(panel.tab) + 4 <= state.size.columns else { return nil }
-            // Its key, and its title between brackets or blanks.
-            let end = start + TextWidth.of(state.keyName(of: .show(panel))) + TextWidth.of(panel.tab) + 2
-            if (start..<end).contains(column) { return panel }
-            start = end + tabGap
-        }
-        return nil
+        tabs(state, width: state.size.columns).first { $0.columns.contains(column) }?.panel
     }
 
     /// Draws the receipt, or else the line of the tour. Returns the row where it begins.

@@ -80,10 +80,10 @@ enum DialogView {
     }
 
     private static func lines(_ menu: SortMenu) -> [Line] {
-        menu.choices.enumerated().map { place, choice in
-            let isCurrent = choice.choice == menu.current?.choice
+        menu.keys.enumerated().map { place, key in
+            let isCurrent = place == menu.current?.key
             let mark = isCurrent ? (menu.current?.isDescending == true ? "▼" : "▲") : " "
-            return .choice(mark, choice.title, isFocused: place == menu.cursor)
+            return .choice(mark, key.title, isFocused: place == menu.cursor)
         }
     }
 
@@ -339,27 +339,6 @@ extension DialogView.Line {
         switch self {
         case .choice, .rest: true
         case .text, .field, .buttons, .empty: false
-        }
-    }
-}
-
-extension QueueSortField {
-    /// Its name in the sort menu.
-    var words: String {
-        switch self {
-        case .name: "name"
-        case .vhost: "vhost"
-        case .type: "type"
-        case .state: "state"
-        case .node: "node"
-        case .messages: "all messages"
-        case .messagesReady: "messages ready"
-        case .messagesUnacknowledged: "messages unacknowledged"
-        case .consumers: "consumers"
-        case .memory: "memory"
-        case .publishRate: "published per second"
-        case .deliverRate: "delivered per second"
-        case .ackRate: "acknowledged per second"
         }
     }
 }

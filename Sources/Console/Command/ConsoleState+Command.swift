@@ -55,8 +55,7 @@ extension ConsoleState {
                 // The vhost may be new: refresh, so that the next attempt finds it.
                 return [.refresh]
             }
-            // The overview has no list of the vhost's objects, so show the queues.
-            return (panel == .overview ? show(.queues) : []) + pick(vhost: name)
+            return (panel.vhostPanel.map { show($0) } ?? []) + pick(vhost: name)
         case .theme(let name):
             guard let found = settings.themes.themes.first(where: { $0.name == name }) else {
                 let names = settings.themes.themes.map(\.name).joined(separator: ", ")

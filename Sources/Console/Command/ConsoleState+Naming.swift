@@ -28,8 +28,7 @@ extension ConsoleState {
     /// An object that is not loaded but may exist; nil if the whole list is loaded. The action reads the object first.
     private func unlisted(_ name: String, in panel: Panel) -> ObjectRef? {
         guard let listing = panel.listing else { return nil }
-        let isFiltered = listing.isPaged && !monitor.listedQueues.nameFilter.isEmpty
-        if listing.scope(monitor)?.isWhole == true, !isFiltered { return nil }
+        if listing.scope(monitor)?.isWhole == true, !listing.arranger.isFiltered(monitor) { return nil }
         return listing.unlisted(ObjectID(vhost: pageRequest.vhost ?? "/", name: name))
     }
 

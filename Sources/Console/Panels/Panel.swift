@@ -15,8 +15,6 @@ public final class Panel: Sendable {
     public let name: String
     /// Its name on the tab.
     let tab: String
-    /// Whether its tab is left out first if there is no room for all.
-    let yieldsTab: Bool
     /// The key that opens it.
     let key: Key
     /// What it shows, for the help.
@@ -28,6 +26,10 @@ public final class Panel: Sendable {
     let resources: Set<Resource.Kind>
     /// What the broker leaves out for a user with few permissions.
     let hides: Hidden
+    /// Whether its objects belong to a vhost, so that choosing another vhost closes the open one.
+    let isPerVhost: Bool
+    /// The panel that `:vhost NAME` opens instead of this one; nil to stay.
+    let vhostPanel: Panel?
     /// When its data arrived, whether they are old, and the last error.
     let freshness: @Sendable (ConsoleState) -> Freshness
     /// Why the data that it is about are missing; nil if they are there.
@@ -52,6 +54,8 @@ public final class Panel: Sendable {
     /// Draws the panel, or the object that is open in it.
     let draw: @Sendable (ConsoleState, inout Canvas) -> Void
 
+    /// Draws the open object of a list.
+    let drawDetail: @Sendable (ObjectRef, ConsoleState, inout Canvas) -> Void
     /// The actions that the panel adds to the common ones: in the list and in an open object, only in the list, and only
     /// in an open object.
     let actions: (both: [Action], list: [Action], detail: [Action])
@@ -62,15 +66,27 @@ public final class Panel: Sendable {
     /// Performs an action in the panel's own way; nil if the action does there what it does everywhere.
     let perform: @Sendable (inout ConsoleState, Action) -> [Effect]?
 
+    /// Runs for each new state of the monitor, also while another panel is open.
+    let afterAnswer: @Sendable (inout ConsoleState) -> Void
+    /// Runs after each event, also while another panel is open.
+    let afterEvent: @Sendable (inout ConsoleState) -> [Effect]
+
     /// What one of its rows is; nil if it is no list.
     var noun: String? { listing?.noun }
+
+    /// A number of its objects: "1 queue", "3 of 9 queues".
+    func count(_ count: Int, of total: Int) -> String {
+        let things = (total == 1 ? noun : nil) ?? name
+        return count == total
+            ? "\(Figures.exact(count)) \(things)" : "\(Figures.exact(count)) of \(Figures.exact(total)) \(things)"
+    }
 
     /// Objects that a user with few permissions does not see.
     enum Hidden { case nothing, otherUsers, otherVhosts }
 
     init(
-        _ name: String, tab: String, yieldsTab: Bool = false, key: Key, summary: String, needs: [Need] = [],
-        resources: Set<Resource.Kind> = [], hides: Hidden = .nothing,
+        _ name: String, tab: String, key: Key, summary: String, needs: [Need] = [],
+        resources: Set<Resource.Kind> = [], hides: Hidden = .nothing, isPerVhost: Bool = true, vhostPanel: Panel? = nil,
         freshness: (@Sendable (ConsoleState) -> Freshness)? = nil,
         refusal: (@Sendable (MonitorState) -> EndpointError?)? = nil,
         write: (@Sendable (MonitorState, inout SnapshotDocument) -> Void)? = nil,
@@ -81,20 +97,24 @@ public final class Panel: Sendable {
         client: @escaping @Sendable (ObjectRef, MonitorState) -> Client? = { _, _ in nil },
         paneStarts: [Int] = [0], detailHeight: @escaping @Sendable (ConsoleState) -> Int = ObjectDetailView.height,
         draw: @escaping @Sendable (ConsoleState, inout Canvas) -> Void = ObjectListView.draw,
+        drawDetail: @escaping @Sendable (ObjectRef, ConsoleState, inout Canvas) -> Void = ObjectDetailView.draw,
         actions: [Action] = [], listActions: [Action] = [], detailActions: [Action] = [],
         target: @escaping @Sendable (ConsoleState) -> ObjectRef? = { $0.list.target },
         noTarget: String = "nothing is selected",
-        perform: @escaping @Sendable (inout ConsoleState, Action) -> [Effect]? = { _, _ in nil }
+        perform: @escaping @Sendable (inout ConsoleState, Action) -> [Effect]? = { _, _ in nil },
+        afterAnswer: @escaping @Sendable (inout ConsoleState) -> Void = { _ in },
+        afterEvent: @escaping @Sendable (inout ConsoleState) -> [Effect] = { _ in [] }
     ) {
         self.name = name
         self.tab = tab
-        self.yieldsTab = yieldsTab
         self.key = key
         self.summary = summary
         self.needs = needs
         // The header and other panels show these too.
         self.resources = resources.union([.overview, .nodes, .queues])
         self.hides = hides
+        self.isPerVhost = isPerVhost
+        self.vhostPanel = vhostPanel
         self.freshness = freshness ?? { listing?.freshness($0.monitor) ?? Freshness($0.monitor.overview) }
         self.refusal = refusal ?? { listing?.refusal($0) }
         self.write =
@@ -109,10 +129,13 @@ public final class Panel: Sendable {
         self.paneStarts = paneStarts
         self.detailHeight = detailHeight
         self.draw = draw
+        self.drawDetail = drawDetail
         self.actions = (actions, listActions, detailActions)
         self.target = target
         self.noTarget = noTarget
         self.perform = perform
+        self.afterAnswer = afterAnswer
+        self.afterEvent = afterEvent
     }
 }
 

@@ -85,6 +85,7 @@ extension ObjectDetail {
         self.init()
         let tree = ExchangeTree(exchanges, bindings, from: root)
         lines = tree.lines
+        needsWholeWidth = true
         if lines.isEmpty { lines = [.row("there are no bindings", .dim, nil)] }
         if tree.isCut { lines.append(.row("… only the first \(ExchangeTree.lineLimit) lines", .warning, nil)) }
     }

@@ -34,7 +34,7 @@ extension ObjectRef {
     }
 
     /// Whether it is a tree of bindings.
-    var isTree: Bool { noun == "tree" }
+    fileprivate var isTree: Bool { noun == "tree" }
 
     /// The exchange from which the tree begins; nil if it has all.
     fileprivate var root: ObjectID? { id.vhost.isEmpty ? nil : id }
@@ -45,13 +45,17 @@ private let exchangeListing = Listing(
     rows: { exchanges, monitor in exchanges.map { ExchangeRows.row($0, showsVhost: monitor.showsVhost) } })
 
 private func exchangeDetail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDetail? {
-    guard let exchanges = state.monitor.exchanges.value?.items else { return nil }
     let detail = state.monitor.detail.value
+    let exchanges = state.monitor.exchanges.value?.items
     if ref.isTree {
-        guard let detail, case .topology = detail.target else { return nil }
+        guard let exchanges, let detail, case .topology = detail.target else {
+            return ObjectDetail(lines: [
+                .row(state.monitor.detail.error?.message ?? "asking for the bindings …", .dim, nil)
+            ])
+        }
         return ObjectDetail(treeFrom: ref.root, exchanges, detail.outgoing)
     }
-    return exchanges.first { $0.id == ref.id }.map { ObjectDetail($0, detail) }
+    return exchanges?.first { $0.id == ref.id }.map { ObjectDetail($0, detail) }
 }
 
 private func exchangeRequest(_ ref: ObjectRef, _ state: ConsoleState) -> DetailTarget? {

@@ -10,7 +10,15 @@ extension Panel {
         write: writeFailover, draw: FailoverView.draw,
         actions: [.nextPane, .previousPane, .faultMenu, .restartNode, .watch, .probe],
         target: { $0.failover.target($0.monitor).map(ObjectRef.queue) }, noTarget: "no queue is selected",
-        perform: { $0.performOnFailover($1) })
+        perform: { $0.performOnFailover($1) },
+        afterAnswer: { state in
+            guard state.past.shownTime == nil else { return }
+            state.failover.arrive(state.monitor, width: FailoverView.cellCount(state.size))
+        },
+        afterEvent: { state in
+            state.followLoss()
+            return []
+        })
 }
 
 private func failoverFreshness(_ state: ConsoleState) -> Freshness {

@@ -5,7 +5,8 @@ import Terminal
 extension Panel {
     /// Every node.
     public static let nodes = Panel(
-        "nodes", tab: "Nodes", key: "6", summary: "every node", resources: [.faults, .leadership], write: writeNodes,
+        "nodes", tab: "Nodes", key: "6", summary: "every node", resources: [.faults, .leadership], isPerVhost: false,
+        write: writeNodes,
         listing: nodeListing, detail: nodeDetail, charts: nodeCharts, draw: drawNodes,
         actions: [.rebalance, .faultMenu, .restartNode])
 }

@@ -7,9 +7,16 @@ struct Listing: Sendable {
     let noun: String
     /// The columns, from the left.
     let columns: [ObjectColumn]
-    /// Whether the broker sorts and filters the objects, and sends a page of them. Other lists are sorted and filtered
-    /// here.
-    let isPaged: Bool
+    /// Sorts and filters the objects.
+    let arranger: any ListArranger
+    /// What the list can be sorted by.
+    let sortKeys: [SortKey]
+    /// What a tall screen shows of the selected object, under the list.
+    let preview: Preview
+    /// The action that creates an object, which an empty list suggests; nil for none.
+    let creating: Action?
+    /// The explanation of the selected row.
+    let words: @Sendable (ConsoleState) -> RowWords?
     /// The rows of the loaded objects that pass a filter. A filter with an error hides no row.
     let rows: @Sendable (_ monitor: MonitorState, _ filter: String) -> [ObjectRow]
     /// The error in a filter; nil if there is none.
@@ -35,19 +42,29 @@ struct Listing: Sendable {
     /// Makes the table to export from the rows; nil to export the values by which the columns are sorted.
     let export: (@Sendable ([ObjectRow]) -> TableExport)?
 
+    enum Preview { case detail, charts }
+
     init<Item: Filterable & Encodable>(
-        _ noun: String, _ columns: [ObjectColumn], isPaged: Bool = false,
+        _ noun: String, _ columns: [ObjectColumn], arranger: any ListArranger = LocalArranger(),
+        preview: Preview = .detail, creating: Action? = nil,
         items: @escaping @Sendable (MonitorState) -> Sample<Page<Item>>,
         ref: @escaping @Sendable (Item) -> ObjectRef,
         objects: (@Sendable (MonitorState) -> [ObjectRef])? = nil,
         unlisted: @escaping @Sendable (ObjectID) -> ObjectRef?,
         totals: @escaping @Sendable ([ObjectRow]) -> String = { _ in "" },
         export: (@Sendable ([ObjectRow]) -> TableExport)? = nil,
+        words: @escaping @Sendable (ConsoleState) -> RowWords? = { state in
+            state.list.selectedRow.map { RowWords(text: $0.words, role: $0.role) }
+        },
         rows: @escaping @Sendable ([Item], MonitorState) -> [ObjectRow]
     ) {
         self.noun = noun
         self.columns = columns
-        self.isPaged = isPaged
+        self.arranger = arranger
+        sortKeys = arranger.sortKeys(columns)
+        self.preview = preview
+        self.creating = creating
+        self.words = words
         self.rows = { monitor, text in
             let filter = Filter<Item>(unchecked: text)
             return rows((items(monitor).value?.items ?? []).filter(filter.passes), monitor)
@@ -61,11 +78,7 @@ struct Listing: Sendable {
             }
         }
         filterHelp = Filter<Item>.help
-        scope = { monitor in
-            items(monitor).value.map { page in
-                ListScope(loaded: page.itemCount, filtered: page.filteredCount, total: page.totalCount)
-            }
-        }
+        scope = { items($0).value?.scope }
         freshness = { Freshness(items($0)) }
         refusal = { items($0).refusal }
         write = { monitor, name, document in document.add(name, page: items(monitor).value) }

@@ -27,6 +27,8 @@ struct ObjectDetail: Sendable {
     }
 
     var lines: [Line]
+    /// Whether its lines are too long to flow in columns.
+    var needsWholeWidth = false
 
     mutating func head(_ text: String) {
         if !lines.isEmpty { lines.append(.empty) }

@@ -15,19 +15,18 @@ enum ObjectDetailView {
             if ref.panel.listing?.freshness(state.monitor).sampledAt == nil, state.problem == nil {
                 text = "asking for it …"
             }
-            if ref.isTree { text = state.monitor.detail.error?.message ?? "asking for the bindings …" }
             for (line, text) in TextWidth.wrap(text, width, limit: 3).enumerated() {
                 canvas.put(text, .dim, column: 1, row: body.lowerBound + 2 + line)
             }
             return
         }
         let charts = ref.panel.charts(ref, state.monitor)
-        let chartRows = charts.isEmpty ? 0 : chartHeight(ref, canvas.size, lines: detail.lines.count)
+        let chartRows = charts.isEmpty ? 0 : chartHeight(detail, canvas.size)
         if chartRows > 0 {
             let area = Rect(column: 1, row: body.lowerBound + 1, columns: width, rows: chartRows)
             TimeChart.draw(charts, state, in: area, &canvas)
         }
-        let columns = columnCount(ref, canvas.size)
+        let columns = columnCount(detail, canvas.size)
         let room = max(1, body.count - 1 - chartRows) * columns
         let rows = room / columns
         let top = state.list.detail.top(height: room, count: detail.lines.count)
@@ -80,24 +79,24 @@ enum ObjectDetailView {
     }
 
     /// How many rows the charts of an object take: a third of the screen, or up to a half if the lines leave room.
-    private static func chartHeight(_ ref: ObjectRef, _ size: Size, lines: Int) -> Int {
+    private static func chartHeight(_ detail: ObjectDetail, _ size: Size) -> Int {
         let body = ChromeLayout(size).body.count
         guard body >= 20 else { return 0 }
-        let columns = columnCount(ref, size)
-        return max(body / 3, min(body / 2, body - 1 - (lines + columns - 1) / columns))
+        let columns = columnCount(detail, size)
+        return max(body / 3, min(body / 2, body - 1 - (detail.lines.count + columns - 1) / columns))
     }
 
-    /// On a wide screen the lines flow in columns; a tree needs the whole width.
-    private static func columnCount(_ ref: ObjectRef, _ size: Size) -> Int {
-        if ref.isTree { return 1 }
+    /// On a wide screen the lines flow in columns.
+    private static func columnCount(_ detail: ObjectDetail, _ size: Size) -> Int {
+        if detail.needsWholeWidth { return 1 }
         return size.columns >= 180 ? 3 : size.columns >= 110 ? 2 : 1
     }
 
     /// How many lines of the open object a screen shows.
     static func height(_ state: ConsoleState) -> Int {
-        guard let ref = state.list.opened else { return 1 }
+        guard let ref = state.list.opened, let detail = ref.panel.detail(ref, state) else { return 1 }
         let hasCharts = !ref.panel.charts(ref, state.monitor).isEmpty
-        let charts = hasCharts ? chartHeight(ref, state.size, lines: state.detailLines.count) : 0
-        return max(1, ChromeLayout(state.size).body.count - 1 - charts) * columnCount(ref, state.size)
+        let charts = hasCharts ? chartHeight(detail, state.size) : 0
+        return max(1, ChromeLayout(state.size).body.count - 1 - charts) * columnCount(detail, state.size)
     }
 }

@@ -27,9 +27,8 @@ struct ObjectList: Sendable {
     var filter = ""
     /// Whether only rows that need attention are shown.
     var problemsOnly = false
-    /// The column by which the rows are sorted; nil if they are sorted by something else.
-    private(set) var sortColumn: Int? = 0
-    private(set) var isDescending = false
+    /// The order of the rows; nil if they are in the order of the broker.
+    var order: ListOrder? = ListOrder(key: 0)
     /// The object that is open in detail, which need not be listed.
     var opened: ObjectRef?
     /// The part of the detail that receives the keys, and the selection in it.
@@ -63,11 +62,6 @@ struct ObjectList: Sendable {
         guard let listing = panel.listing else { return }
         let text = preview ?? filter
         filterError = listing.filterError(text)
-        if listing.isPaged {
-            let order = monitor.listedQueues
-            sortColumn = order.sort.flatMap { field in listing.columns.firstIndex { $0.field == field } }
-            isDescending = order.descending
-        }
         // Once the monitor has dropped the list, the panel shows no rows, also under a dialog.
         if frozen, listing.scope(monitor) != nil {
             let fresh = Dictionary(
@@ -75,9 +69,9 @@ struct ObjectList: Sendable {
             rows = rows.map { fresh[$0.ref] ?? $0 }
         } else {
             rows = listing.rows(monitor, text)
-            if !listing.isPaged { sortRows() }
-            // Queues with a stuck consumer come first, in every sort order.
-            if problemsOnly { rows = rows.filter(\.isStalled) + rows.filter { $0.isProblem && !$0.isStalled } }
+            listing.arranger.arrange(&rows, &order, monitor)
+            // Urgent rows come first, in every sort order.
+            if problemsOnly { rows = rows.filter(\.isUrgent) + rows.filter { $0.isProblem && !$0.isUrgent } }
             // Remove the marks of objects that are no longer listed: otherwise an action would hit objects that the user
             // does not see.
             if !marks.isEmpty { marks.formIntersection(rows.map(\.ref)) }
@@ -85,14 +79,6 @@ struct ObjectList: Sendable {
         totals = listing.totals(rows)
         hasSeveralVhosts = rows.contains { $0.ref.id.vhost != rows[0].ref.id.vhost }
         settleSelection()
-    }
-
-    private mutating func sortRows() {
-        guard let column = sortColumn else { return }
-        rows = rows.enumerated().sorted { left, right in
-            left.element.keys[column].precedes(right.element.keys[column], descending: isDescending)
-                ?? (left.offset < right.offset)
-        }.map(\.element)
     }
 
     private mutating func settleSelection() {
@@ -186,13 +172,6 @@ struct ObjectList: Sendable {
 
     // MARK: Table
 
-    /// Sorts by a column; if the list is sorted by it already, reverses the order. Numbers begin with the largest, texts
-    /// in alphabetical order. The next update sorts the rows.
-    mutating func sort(by column: Int) {
-        isDescending = column == sortColumn ? !isDescending : panel.listing?.columns[column].alignsRight == true
-        sortColumn = column
-    }
-
     /// The table at a width. If everything fits, the name column is only as wide as the longest name, so that the
     /// numbers are close to it. `all`: if not everything fits, the rightmost columns are dropped, which scrolling
     /// reaches, instead of the least important ones.
@@ -200,9 +179,9 @@ struct ObjectList: Sendable {
         let columns = panel.listing?.columns ?? []
         let others = columns.reduce(Table.markerWidth) { $0 + ($1.isName ? 0 : $1.width + 1) }
         let least = (columns.first?.width ?? 0) + Self.nameSpare
-        // The longest name of a page is not that of the next one, so there the name takes all the room.
+        // If the names are made only for the rows on the screen, the longest is unknown: the column takes all the room.
         let longest =
-            panel.listing?.isPaged == true
+            columns.first?.cell != nil
             ? width : rows.reduce(least) { max($0, TextWidth.of($1.cells.first?.text ?? "") + Self.nameSpare) }
         let isRoomy = others + longest <= width
         return Table(
@@ -216,7 +195,11 @@ struct ObjectList: Sendable {
                     alignment: column.alignsRight ? .right : .left, priority: all ? place : column.priority,
                     isPinned: column.isName)
             },
-            sort: sortColumn.map { Table.Sort(column: $0, isDescending: isDescending) },
+            sort: order.flatMap { order in
+                panel.listing?.sortKeys[order.key].column.map {
+                    Table.Sort(column: $0, isDescending: order.isDescending)
+                }
+            },
             headerStyle: theme.style(.header), sortStyle: theme.style(.title), rowStyle: theme.style(.text),
             selectionStyle: theme.style(.selection))
     }

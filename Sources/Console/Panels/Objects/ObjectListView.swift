@@ -5,69 +5,59 @@ import Terminal
 /// Draws the list of a panel, or the object that is open in it. Touches only the rows on the screen.
 enum ObjectListView {
     static func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
-        if let ref = state.list.opened { return ObjectDetailView.draw(ref, state, &canvas) }
+        if let ref = state.list.opened { return state.panel.drawDetail(ref, state, &canvas) }
+        guard let listing = state.panel.listing else { return }
         let (layout, list) = (ListLayout(canvas.size), state.list)
-        if let row = layout.scope {
-            let matches = "\(Figures.exact(list.rows.count)) match"
-            drawScope(scope(list, state), matches: matches, state, row: row, &canvas)
-        }
-        drawTable(list, layout, state, &canvas)
-        if list.rows.isEmpty { drawEmpty(list, layout, state, &canvas) }
-        if let row = layout.words { drawWords(list, state, row: row, count: layout.wordCount, &canvas) }
-        if let preview = layout.preview { drawPreview(list, state, preview, &canvas) }
-    }
-
-    // MARK: Scope
-
-    /// Draws how much is listed, or the filter that is being typed, with what it matches. Returns where the text ends.
-    @discardableResult
-    static func drawScope(
-        _ parts: [(String, ThemeRole)], matches: String, _ state: ConsoleState, row: Int, _ canvas: inout Canvas
-    ) -> Int {
-        var pen = 1
-        guard case .filter(let field) = state.dialog else {
-            for (text, role) in parts where pen < canvas.size.columns {
-                pen += canvas.put(text, role, column: pen, row: row) + 2
-            }
-            return pen
-        }
-        pen += canvas.put("/", .key, column: pen, row: row)
-        let width = min(40, canvas.size.columns / 2)
-        Fields.draw(field, column: pen, row: row, width: width, isFocused: true, &canvas)
-        pen += width + 2
-        let error = state.list.filterError
-        canvas.put(
-            TextWidth.cutEnd(error?.description ?? matches, max(0, canvas.size.columns - pen - 1)),
-            error == nil ? .dim : .critical, column: pen, row: row)
-        return canvas.size.columns
-    }
-
-    private static func scope(_ list: ObjectList, _ state: ConsoleState) -> [(String, ThemeRole)] {
-        guard let scope = list.panel.listing?.scope(state.monitor) else { return [] }
-        let shown = Figures.exact(list.rows.count)
-        var parts: [(String, ThemeRole)] = []
-        if list.rows.count == scope.total {
-            parts.append(("\(shown) \((list.rows.count == 1 ? list.panel.noun : nil) ?? list.panel.name)", .text))
-        } else {
-            parts.append(("\(shown) of \(Figures.exact(scope.total)) \(list.panel.name)", .text))
-        }
-        if !scope.isWhole {
-            parts.append(("sorted and filtered: the \(Figures.exact(scope.loaded)) loaded", .warning))
-        }
-        if !list.filter.isEmpty { parts.append(("filter \(list.filter)", .warning)) }
-        if list.problemsOnly { parts.append(("only problems", .warning)) }
-        if !list.rows.isEmpty, let hidden = state.monitor.hidden(from: list.panel) { parts.append((hidden, .warning)) }
-        return parts
-    }
-
-    // MARK: Table
-
-    static func drawTable(_ list: ObjectList, _ layout: ListLayout, _ state: ConsoleState, _ canvas: inout Canvas) {
+        if let row = layout.scope { drawScope(listing, state, row: row, &canvas) }
         let area = Rect(column: 0, row: layout.heads, columns: canvas.size.columns, rows: layout.rowCount + 1)
         drawTable(
             list, state, in: area, offset: list.top(height: layout.rowCount),
             selected: list.rows.isEmpty || state.isSnapshot ? nil : list.cursor, &canvas)
+        if list.rows.isEmpty { drawEmpty(listing, state, row: layout.firstRow, &canvas) }
+        if let row = layout.words { drawWords(listing, state, row: row, count: layout.wordCount, &canvas) }
+        if let rows = layout.preview { drawPreview(listing, state, rows, &canvas) }
     }
+
+    // MARK: Scope
+
+    /// Draws how much is listed and the totals, or the filter that is being typed.
+    private static func drawScope(_ listing: Listing, _ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
+        if case .filter(let field) = state.dialog { return drawFilter(field, listing, state, row: row, &canvas) }
+        guard let scope = listing.scope(state.monitor) else { return }
+        let list = state.list
+        var parts = listing.arranger.summary(scope, state)
+        if list.window.holdsLine { parts.append(("the row keeps its line", .dim)) }
+        if !list.marks.isEmpty { parts.append(("\(list.marks.count) marked", .warning)) }
+        if list.problemsOnly {
+            parts.append((scope.isWhole ? "only problems" : "only problems of this page", .warning))
+        }
+        if !list.rows.isEmpty, let hidden = state.monitor.hidden(from: list.panel) { parts.append((hidden, .warning)) }
+        var pen = 1
+        for (text, role) in parts where pen < canvas.size.columns {
+            pen += canvas.put(text, role, column: pen, row: row) + 2
+        }
+        guard !list.totals.isEmpty else { return }
+        let totals = (scope.isWhole ? "" : "this page: ") + list.totals
+        let start = canvas.size.columns - 1 - TextWidth.of(totals)
+        if start > pen { canvas.put(totals, .text, column: start, row: row) }
+    }
+
+    private static func drawFilter(
+        _ field: TextField, _ listing: Listing, _ state: ConsoleState, row: Int, _ canvas: inout Canvas
+    ) {
+        var pen = 1 + canvas.put("/", .key, column: 1, row: row)
+        let width = min(40, canvas.size.columns / 2)
+        Fields.draw(field, column: pen, row: row, width: width, isFocused: true, &canvas)
+        pen += width + 2
+        let loaded = listing.scope(state.monitor)?.loaded ?? 0
+        let matches = "\(Figures.exact(state.list.rows.count)) of \(Figures.exact(loaded)) loaded match"
+        let error = state.list.filterError
+        canvas.put(
+            TextWidth.cutEnd(error?.description ?? matches, max(0, canvas.size.columns - pen - 1)),
+            error == nil ? .dim : .critical, column: pen, row: row)
+    }
+
+    // MARK: Table
 
     /// Draws the heads and as many rows as fit, from `offset` on.
     static func drawTable(
@@ -88,56 +78,68 @@ enum ObjectListView {
         }
     }
 
-    private static func drawEmpty(
-        _ list: ObjectList, _ layout: ListLayout, _ state: ConsoleState, _ canvas: inout Canvas
-    ) {
-        let text: String
-        var role = ThemeRole.dim
-        if let error = missing(list, state) {
-            text = error.message
-            role = .critical
-        } else if list.panel.listing?.freshness(state.monitor).sampledAt == nil {
-            text = "asking for the \(list.panel.name) …"
-        } else if !list.filter.isEmpty || list.problemsOnly {
-            text = "none of them pass the filter; \(state.keyName(of: .back)) clears it"
-        } else {
-            text = state.monitor.emptyText(list.panel)
-        }
-        for (line, text) in TextWidth.wrap(text, canvas.size.columns - 2, limit: 3).enumerated()
-        where layout.firstRow + line < canvas.size.rows {
-            canvas.put(text, role, column: 1, row: layout.firstRow + line)
+    private static func drawEmpty(_ listing: Listing, _ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
+        let error = missing(listing, state)
+        let text = error?.message ?? emptyText(listing, state)
+        for (line, text) in TextWidth.wrap(text, canvas.size.columns - 2, limit: 3).enumerated() {
+            canvas.put(text, error == nil ? .dim : .critical, column: 1, row: row + line)
         }
     }
 
+    private static func emptyText(_ listing: Listing, _ state: ConsoleState) -> String {
+        guard listing.scope(state.monitor) != nil else {
+            return state.problem == nil ? "Asking \(state.monitor.endpoint) …" : ""
+        }
+        if !state.list.filter.isEmpty || state.list.problemsOnly {
+            return "No \(listing.noun) matches the filter. \(state.keyName(of: .back)) clears it."
+        }
+        if case .filter(let field) = state.dialog, !field.text.isEmpty {
+            return "No loaded \(listing.noun) matches."
+                + (listing.arranger.sendsFilter ? " Enter asks the broker." : "")
+        }
+        let text = state.monitor.emptyText(state.panel)
+        guard let creating = listing.creating, !state.gate.isReadOnly else { return text }
+        return "\(text) \(state.keyName(of: creating)) declares one."
+    }
+
     /// The error to show in place of the list.
-    private static func missing(_ list: ObjectList, _ state: ConsoleState) -> EndpointError? {
-        guard list.rows.isEmpty, let freshness = list.panel.listing?.freshness(state.monitor),
-            let error = freshness.error
-        else { return nil }
+    private static func missing(_ listing: Listing, _ state: ConsoleState) -> EndpointError? {
+        let freshness = listing.freshness(state.monitor)
+        guard state.list.rows.isEmpty, let error = freshness.error else { return nil }
         return freshness.sampledAt == nil || error.isRefusal ? error : nil
     }
 
     // MARK: Words and preview
 
+    /// Draws the problem of the endpoint, or else the explanation of the selected row.
     private static func drawWords(
-        _ list: ObjectList, _ state: ConsoleState, row: Int, count: Int, _ canvas: inout Canvas
+        _ listing: Listing, _ state: ConsoleState, row: Int, count: Int, _ canvas: inout Canvas
     ) {
-        guard missing(list, state) == nil else { return }
-        let problem = state.problem ?? list.panel.listing?.freshness(state.monitor).error?.message
-        guard let words = problem ?? list.selectedRow?.words else { return }
-        let role = problem == nil ? list.selectedRow?.role ?? .dim : .critical
-        for (line, text) in TextWidth.wrap(words, canvas.size.columns - 2, limit: count).enumerated() {
-            canvas.put(text, role, column: 1, row: row + line)
+        guard missing(listing, state) == nil else { return }
+        let problem = state.problem ?? listing.freshness(state.monitor).error?.message
+        guard let words = problem.map({ RowWords(text: $0, role: .critical) }) ?? listing.words(state) else { return }
+        for (line, text) in words.lines(width: canvas.size.columns - 2, limit: count).enumerated() {
+            canvas.put(text, words.role, column: 1, row: row + line)
         }
     }
 
-    /// Draws the details of the selected row, in two columns.
     private static func drawPreview(
-        _ list: ObjectList, _ state: ConsoleState, _ rows: Range<Int>, _ canvas: inout Canvas
+        _ listing: Listing, _ state: ConsoleState, _ rows: Range<Int>, _ canvas: inout Canvas
     ) {
-        guard let ref = drawPreviewHead(list, row: rows.lowerBound, &canvas),
-            let detail = ref.panel.detail(ref, state)
-        else { return }
+        canvas.rule(row: rows.lowerBound)
+        guard let ref = state.list.selection else { return }
+        canvas.put(" \(TextWidth.cutMiddle(ref.name, 60)) ", .title, column: 2, row: rows.lowerBound)
+        switch listing.preview {
+        case .charts:
+            let area = Rect(column: 1, row: rows.lowerBound + 1, columns: canvas.size.columns - 2, rows: rows.count - 1)
+            TimeChart.draw(ref.panel.charts(ref, state.monitor), state, in: area, &canvas)
+        case .detail: if let detail = ref.panel.detail(ref, state) { draw(detail, state, rows, &canvas) }
+        }
+    }
+
+    /// Draws the first lines of a detail, in two columns if there is room.
+    private static func draw(_ detail: ObjectDetail, _ state: ConsoleState, _ rows: Range<Int>, _ canvas: inout Canvas)
+    {
         let columns = canvas.size.columns >= 100 ? 2 : 1
         let width = (canvas.size.columns - 2) / columns
         let height = rows.count - 1
@@ -151,13 +153,6 @@ enum ObjectListView {
         }
     }
 
-    /// Draws a line with the name of the selected object, and returns the object.
-    static func drawPreviewHead(_ list: ObjectList, row: Int, _ canvas: inout Canvas) -> ObjectRef? {
-        canvas.rule(row: row)
-        guard let ref = list.selection else { return nil }
-        canvas.put(" \(TextWidth.cutMiddle(ref.name, 60)) ", .title, column: 2, row: row)
-        return ref
-    }
 }
 
 extension EndpointError {

@@ -28,12 +28,11 @@ struct ObjectRow: Sendable {
     var words = ""
     var role: ThemeRole = .dim
     var isProblem: Bool { role == .warning || role == .critical }
-    /// The queue with what its figures mean, if it is one.
-    var queueRow: QueueRow?
-    /// The queue as the broker reports it, if it is one.
-    var queue: QueueInfo? { queueRow?.queue }
-    /// Whether it is a queue of which deliveries are held and nothing is acknowledged.
-    var isStalled: Bool { queueRow?.isStalled == true }
+    /// Whether the row comes first among the problems.
+    var isUrgent = false
+
+    /// The listed object, for columns that make their cells only when the row is on the screen.
+    var item: (any AnyObject & Sendable)?
 
     init(_ ref: ObjectRef) { self.ref = ref }
 

@@ -31,7 +31,7 @@ struct Attention: Hashable, Sendable {
             ? (monitor.queues.value?.items ?? []).map { QueueRow($0, seen: monitor.history.queue($0.id)) }
             : state.queues.rows.compactMap(\.queueRow)
         for row in rows where row.isProblem {
-            let words = QueueWords(row)
+            let words = RowWords(row)
             let grows = if case .growing? = row.findings.first { true } else { false }
             items.append(
                 Item(

@@ -7,7 +7,8 @@ extension Panel {
     public static let overview = Panel(
         "overview", tab: "Over", key: "1", summary: "the broker at a glance",
         resources: [.list(.channels), .list(.exchanges)],
-        hides: .otherUsers, freshness: overviewFreshness, refusal: { $0.overview.refusal }, write: writeOverview,
+        hides: .otherUsers, vhostPanel: .queues, freshness: overviewFreshness, refusal: { $0.overview.refusal },
+        write: writeOverview,
         draw: OverviewView.draw, target: { $0.attentionTarget }, noTarget: "nothing needs attention",
         perform: { $0.performOnOverview($1) })
 }

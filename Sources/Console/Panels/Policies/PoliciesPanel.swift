@@ -5,7 +5,7 @@ import Terminal
 extension Panel {
     /// Every policy and operator policy.
     public static let policies = Panel(
-        "policies", tab: "Pol", yieldsTab: true, key: "8", summary: "every policy", needs: [.policies],
+        "policies", tab: "Pol", key: "8", summary: "every policy", needs: [.policies],
         resources: [.list(.policies), .list(.everyQueue)], hides: .otherVhosts, refusal: policyRefusal,
         write: writePolicies,
         listing: policyListing, detail: policyDetail, actions: [.setPolicy, .clearPolicy])

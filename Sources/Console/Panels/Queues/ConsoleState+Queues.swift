@@ -16,6 +16,20 @@ extension ConsoleState {
     /// The same queue with what its figures mean.
     var targetRow: QueueRow? { knownQueue.map { QueueRow($0, seen: monitor.history.queue($0.id)) } }
 
+    /// Updates the list of queues while another panel is open: the overview shows it too, and it must not keep the queues
+    /// of the previous vhost.
+    mutating func updateQueuesInBackground() {
+        if panel != .queues { queues.arrive(monitor, preview: nil, frozen: dialog?.freezesRows == true) }
+    }
+
+    /// Requests the selected queue by itself once the selection rests: only that answer has its consumers.
+    mutating func requestSelectedQueue() -> [Effect] {
+        let isResting = targetQueue == nil || list.opened != nil || now - selectedAt >= Self.restTime
+        guard targetQueue != detailAsked, isResting else { return [] }
+        detailAsked = targetQueue
+        return [.select(targetQueue)]
+    }
+
     private func readQueue(_ id: QueueID) -> QueueInfo? {
         let row = queues.selection?.id == id ? queues.selectedRow : queues.rows.first { $0.ref.id == id }
         guard let detail = monitor.queue.value, detail.id == id else { return row?.queue }

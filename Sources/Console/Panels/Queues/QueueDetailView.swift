@@ -7,9 +7,9 @@ enum QueueDetailView {
     private static let chartRows = 8
     private static let wordRows = 2
 
-    static func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
+    static func draw(_ ref: ObjectRef, _ state: ConsoleState, _ canvas: inout Canvas) {
         let body = ChromeLayout(canvas.size).body
-        guard let id = state.queues.opened?.id else { return }
+        let id = ref.id
         guard let row = state.targetRow else {
             drawTitle(id, nil, row: body.lowerBound, &canvas)
             let text = state.problem ?? "Asking for this queue …"
@@ -81,7 +81,7 @@ enum QueueDetailView {
         _ row: QueueRow, _ state: ConsoleState, row line: Int, count: Int, _ canvas: inout Canvas
     ) {
         let width = canvas.size.columns - 2
-        let words = QueueWords(row)
+        let words = RowWords(row)
         let problem = state.problem.map { TextWidth.wrap($0, width, limit: count) }
         for (place, text) in (problem ?? words.lines(width: width, limit: count)).enumerated() {
             canvas.put(text, problem == nil ? words.role : .critical, column: 1, row: line + place)

@@ -105,3 +105,11 @@ extension MessageStats {
             .contains { $0?.rate != nil }
     }
 }
+
+extension ObjectRow {
+    /// The queue with its findings; nil in another list.
+    var queueRow: QueueRow? { item as? QueueRow }
+
+    /// The queue as the broker reports it; nil in another list.
+    var queue: QueueInfo? { queueRow?.queue }
+}

@@ -71,9 +71,10 @@ enum QueueRows {
             // Only the detail of the selected queue has consumers.
             if queue.id == detail?.id, let consumers = detail?.consumerDetails { queue.consumerDetails = consumers }
             let derived = QueueRow(queue, seen: monitor.history.queue(queue.id))
-            // It has no words: only the selected queue's are shown, and ``QueueWords`` makes them.
+            // The row gets no words: the listing makes them for the selected queue only.
             var row = ObjectRow(.queue(queue.id))
-            row.queueRow = derived
+            row.item = derived
+            row.isUrgent = derived.isStalled
             if derived.isProblem { row.role = .warning }
             return row
         }

@@ -8,10 +8,11 @@ extension Panel {
         "queues", tab: "Queues", key: "2", summary: "every queue", hides: .otherVhosts, freshness: queueFreshness,
         listing: queueListing, detail: { _, state in ObjectDetail(lines: QueuePane.lines(state.queuePane, state)) },
         request: queueRequest, charts: QueueCharts.all, paneStarts: QueuePane.allCases.map(\.firstLine),
-        detailHeight: QueueDetailView.paneRows, draw: drawQueues,
+        detailHeight: QueueDetailView.paneRows, drawDetail: QueueDetailView.draw,
         actions: [.purgeQueue, .deleteQueue, .undo, .getMessages, .move, .bind, .publish],
         listActions: [.mark, .markRange, .markAll, .invertMarks, .declareQueue],
-        detailActions: [.addReplica, .removeReplica, .transferLeader], noTarget: "no queue is selected")
+        detailActions: [.addReplica, .removeReplica, .transferLeader], noTarget: "no queue is selected",
+        afterAnswer: { $0.updateQueuesInBackground() }, afterEvent: { $0.requestSelectedQueue() })
 }
 
 extension ObjectRef {
@@ -19,8 +20,10 @@ extension ObjectRef {
 }
 
 private let queueListing = Listing(
-    "queue", QueueRows.columns, isPaged: true, items: { $0.queues }, ref: { .queue($0.id) }, unlisted: { .queue($0) },
-    totals: QueueRows.totals, export: QueueRows.export, rows: QueueRows.rows)
+    "queue", QueueRows.columns, arranger: QueuePager(), preview: .charts, creating: .declareQueue, items: { $0.queues },
+    ref: { .queue($0.id) }, unlisted: { .queue($0) },
+    totals: QueueRows.totals, export: QueueRows.export, words: { $0.targetRow.map { RowWords($0) } },
+    rows: QueueRows.rows)
 
 private func queueFreshness(_ state: ConsoleState) -> Freshness {
     let monitor = state.monitor
@@ -35,8 +38,4 @@ private func queueFreshness(_ state: ConsoleState) -> Freshness {
 private func queueRequest(_ ref: ObjectRef, _ state: ConsoleState) -> DetailTarget? {
     let hasMembers = state.monitor.capabilities?.changesReplicas == true && state.knownQueue?.type == "quorum"
     return hasMembers ? .quorumQueue(ref.id) : .queue(ref.id)
-}
-
-private func drawQueues(_ state: ConsoleState, _ canvas: inout Canvas) {
-    if state.queues.opened == nil { QueueListView.draw(state, &canvas) } else { QueueDetailView.draw(state, &canvas) }
 }

@@ -1,39 +1,22 @@
 import Management
-import Terminal
 
-/// The explanation of a row for the user.
-struct QueueWords: Hashable {
-    var text: String
-    /// A second sentence, shown if there is room.
-    var more: String?
-    var role: ThemeRole
-
+extension RowWords {
+    /// The explanation of a queue: its most serious findings, or else its figures.
     init(_ row: QueueRow) {
         guard let worst = row.findings.first else {
-            text = "\(row.id.name): \(Self.calm(row))"
-            role = .dim
+            self.init(text: "\(row.id.name): \(Self.calm(row))", role: .dim)
             return
         }
         let sentence = worst.sentence
-        text = "\(row.id.name): \(sentence.prefix(1).lowercased())\(sentence.dropFirst())"
-        more = row.findings.dropFirst().first?.sentence
-        role =
+        let role: ThemeRole =
             switch worst.severity {
             case .notice: .text
             case .warning: .warning
             case .critical: .critical
             }
-    }
-
-    /// The text in at most `limit` lines; the second sentence only if it fits completely.
-    func lines(width: Int, limit: Int) -> [String] {
-        if let more {
-            let all = TextWidth.wrap(text + " " + more, width, limit: limit + 1)
-            if all.count <= limit { return all }
-        }
-        let lines = TextWidth.wrap(text, width, limit: limit + 1)
-        guard lines.count > limit, limit > 0 else { return lines }
-        return lines.prefix(limit - 1) + [TextWidth.cutEnd(lines[limit - 1] + " …", width)]
+        self.init(
+            text: "\(row.id.name): \(sentence.prefix(1).lowercased())\(sentence.dropFirst())",
+            more: row.findings.dropFirst().first?.sentence, role: role)
     }
 
     /// The text for a queue without findings.

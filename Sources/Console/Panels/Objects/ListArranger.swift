@@ -1,0 +1,85 @@
+import Monitor
+
+/// Something by which a list can be sorted.
+struct SortKey: Hashable, Sendable {
+    /// Its name in the sort menu.
+    let title: String
+    /// The column that shows it; nil if none does.
+    let column: Int?
+}
+
+/// The order of a list.
+struct ListOrder: Hashable, Sendable {
+    /// An index of ``Listing/sortKeys``.
+    var key: Int
+    var isDescending = false
+}
+
+/// Sorts and filters a list. ``LocalArranger`` does it in the console; ``QueuePager`` asks the broker for pages.
+protocol ListArranger: Sendable {
+    /// Whether the broker gets the filter, so that it also hides objects that are not loaded.
+    var sendsFilter: Bool { get }
+
+    /// What the list can be sorted by.
+    func sortKeys(_ columns: [ObjectColumn]) -> [SortKey]
+
+    /// The order that the user has chosen for the open list. The rows may still have the previous one.
+    func wantedOrder(_ state: ConsoleState) -> ListOrder?
+
+    /// Changes the order of the open list.
+    func setOrder(_ order: ListOrder, _ state: inout ConsoleState) -> [Effect]
+
+    /// Sorts new rows, or updates `order` if they are sorted already.
+    func arrange(_ rows: inout [ObjectRow], _ order: inout ListOrder?, _ monitor: MonitorState)
+
+    /// The filter of the open list has changed.
+    func filterChanged(_ state: inout ConsoleState) -> [Effect]
+
+    /// Requests the next or the previous page; nil if there is none.
+    func turnPage(_ step: Int, _ state: inout ConsoleState) -> [Effect]?
+
+    /// Whether the broker has left out objects because of a filter.
+    func isFiltered(_ monitor: MonitorState) -> Bool
+
+    /// How many objects are listed, and by which filter: the beginning of the line above the list.
+    func summary(_ scope: ListScope, _ state: ConsoleState) -> [(String, ThemeRole)]
+}
+
+/// Sorts and filters the loaded rows in the console.
+struct LocalArranger: ListArranger {
+    let sendsFilter = false
+
+    func sortKeys(_ columns: [ObjectColumn]) -> [SortKey] {
+        columns.enumerated().map { SortKey(title: $0.element.title, column: $0.offset) }
+    }
+
+    func wantedOrder(_ state: ConsoleState) -> ListOrder? { state.list.order }
+
+    func setOrder(_ order: ListOrder, _ state: inout ConsoleState) -> [Effect] {
+        state.list.order = order
+        state.arrive()
+        return []
+    }
+
+    func arrange(_ rows: inout [ObjectRow], _ order: inout ListOrder?, _ monitor: MonitorState) {
+        guard let order else { return }
+        rows = rows.enumerated().sorted { left, right in
+            left.element.keys[order.key].precedes(right.element.keys[order.key], descending: order.isDescending)
+                ?? (left.offset < right.offset)
+        }.map(\.element)
+    }
+
+    func filterChanged(_ state: inout ConsoleState) -> [Effect] { [] }
+
+    func turnPage(_ step: Int, _ state: inout ConsoleState) -> [Effect]? { nil }
+
+    func isFiltered(_ monitor: MonitorState) -> Bool { false }
+
+    func summary(_ scope: ListScope, _ state: ConsoleState) -> [(String, ThemeRole)] {
+        let list = state.list
+        var parts = [(list.panel.count(list.rows.count, of: scope.total), ThemeRole.text)]
+        if !scope.isWhole { parts.append(("sorted and filtered: the \(Figures.exact(scope.loaded)) loaded", .warning)) }
+        if !list.filter.isEmpty { parts.append(("filter \(list.filter)", .warning)) }
+        return parts
+    }
+}

@@ -1,0 +1,120 @@
+import Management
+import Monitor
+
+/// Lets the broker sort and filter the queues, because there may be too many to load. The broker sends one page.
+struct QueuePager: ListArranger {
+    /// The sort keys are these fields, in this order.
+    private static let fields = Array(QueueSortField.allCases)
+
+    let sendsFilter = true
+
+    func sortKeys(_ columns: [ObjectColumn]) -> [SortKey] {
+        Self.fields.map { field in SortKey(title: field.words, column: columns.firstIndex { $0.field == field }) }
+    }
+
+    func wantedOrder(_ state: ConsoleState) -> ListOrder? { order(of: state.pageRequest) }
+
+    func setOrder(_ order: ListOrder, _ state: inout ConsoleState) -> [Effect] {
+        state.pageRequest.sort = Self.fields[order.key]
+        state.pageRequest.descending = order.isDescending
+        state.pageRequest.page = 1
+        return [.list(state.pageRequest)]
+    }
+
+    func arrange(_ rows: inout [ObjectRow], _ order: inout ListOrder?, _ monitor: MonitorState) {
+        order = self.order(of: monitor.listedQueues)
+    }
+
+    private func order(of request: QueuePageRequest) -> ListOrder? {
+        request.sort.flatMap(Self.fields.firstIndex).map { ListOrder(key: $0, isDescending: request.descending) }
+    }
+
+    func filterChanged(_ state: inout ConsoleState) -> [Effect] {
+        Filter<QueueInfo>(unchecked: state.list.filter).apply(to: &state.pageRequest)
+        return [.list(state.pageRequest)]
+    }
+
+    func turnPage(_ step: Int, _ state: inout ConsoleState) -> [Effect]? {
+        // If the requested page no longer exists, the broker sends the first page or an empty one.
+        guard let page = state.monitor.queues.value,
+            page.page == state.pageRequest.page || state.pageRequest.page > page.pageCount
+        else { return nil }
+        let wanted = min(page.page + step, page.pageCount)
+        guard wanted >= 1, wanted != page.page else { return nil }
+        state.pageRequest.page = wanted
+        state.list.land(afterTurning: step)
+        return [.list(state.pageRequest)]
+    }
+
+    func isFiltered(_ monitor: MonitorState) -> Bool { !monitor.listedQueues.nameFilter.isEmpty }
+
+    func summary(_ scope: ListScope, _ state: ConsoleState) -> [(String, ThemeRole)] {
+        guard let page = state.monitor.queues.value else { return [] }
+        let (list, filter) = (state.list, Filter<QueueInfo>(unchecked: state.list.filter))
+        var parts: [(String, ThemeRole)] = []
+        if scope.isWhole {
+            // Comparisons of fields are applied here, so fewer queues are left than the broker's filter returned.
+            parts.append(
+                (list.panel.count(filter.hasLocalPart ? list.rows.count : scope.filtered, of: scope.total), .text))
+        } else {
+            let first = (page.page - 1) * page.pageSize + 1
+            let range = "\(Figures.exact(first))–\(Figures.exact(first + scope.loaded - 1))"
+            parts.append(("\(range) of \(Figures.exact(scope.filtered)) queues", .text))
+            parts.append(("page \(page.page)/\(page.pageCount)", .dim))
+        }
+        if page.isUnsorted {
+            let sorted = scope.isWhole ? "sorted here" : "only this page is sorted"
+            parts.append(("\(sorted): the broker failed to", .warning))
+        }
+        if !filter.isEmpty {
+            parts.append((filter.words, .warning))
+            if filter.hasLocalPart, !scope.isWhole {
+                parts.append(("\(Figures.exact(list.rows.count)) of this page match", .warning))
+            }
+        }
+        if state.monitor.wantedQueues != state.monitor.listedQueues, state.monitor.queues.error == nil {
+            parts.append(("loading …", .dim))
+        }
+        return parts
+    }
+}
+
+/// The filter of the queues, of which the broker applies a part.
+extension Filter<QueueInfo> {
+    /// The filter as text: `with "orders"`, `without "test"`, `filter ready>1k`.
+    fileprivate var words: String {
+        if terms.count == 1, case .contains(let needle) = terms[0].test {
+            return terms[0].isInverse ? "without \"\(needle)\"" : "with \"\(needle)\""
+        }
+        return "filter \(text)"
+    }
+
+    /// Sets the part of the filter that the broker can apply itself.
+    func apply(to request: inout QueuePageRequest) {
+        let part = serverPart
+        request.page = 1
+        request.usesRegex = part.isRegex
+        request.nameFilter = part.text
+    }
+}
+
+extension QueueSortField {
+    /// Its name in the sort menu.
+    fileprivate var words: String {
+        switch self {
+        case .name: "name"
+        case .vhost: "vhost"
+        case .type: "type"
+        case .state: "state"
+        case .node: "node"
+        case .messages: "all messages"
+        case .messagesReady: "messages ready"
+        case .messagesUnacknowledged: "messages unacknowledged"
+        case .consumers: "consumers"
+        case .memory: "memory"
+        case .publishRate: "published per second"
+        case .deliverRate: "delivered per second"
+        case .ackRate: "acknowledged per second"
+        }
+    }
+}
