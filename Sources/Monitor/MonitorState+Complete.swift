@@ -9,7 +9,7 @@ extension MonitorState {
 
     /// Whether the leaders of all watched queues are known, or were refused.
     private var hasLeadership: Bool {
-        watched.isEmpty || leadership.error != nil || (leadership.value != nil && lookedAt == watched)
+        watched.isEmpty || leadership.error != nil || (leadership.value != nil && leadershipRequestedFor == watched)
     }
 
     /// Whether everything a panel shows has been answered, or refused.

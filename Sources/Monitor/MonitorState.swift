@@ -1,6 +1,6 @@
 public import Management
 
-/// All the monitor knows at one moment: what the console shows.
+/// All data of the monitor at one moment. The console draws it.
 public struct MonitorState: Sendable {
     /// The address of the endpoint in use, for display.
     public var endpoint: String
@@ -44,11 +44,11 @@ public struct MonitorState: Sendable {
     /// The leaders of the watched queues.
     public var leadership = Sample<[QueueLeadership]>()
     /// The queues that ``leadership`` was requested for: ``watched`` at that time.
-    public var lookedAt: [QueueID] = []
+    public var leadershipRequestedFor: [QueueID] = []
     /// The queues that are watched.
     public var watched: [QueueID] = []
     /// The watched queues that the user added: no other queue takes their place.
-    public var watchedByHand: Set<QueueID> = []
+    public var watchedByUser: Set<QueueID> = []
     /// The recorded history of the cluster, from the endpoint's timeline or from polls.
     public var recording = FailoverRecording()
     /// The probe that measures confirms; nil if none was started.

@@ -89,7 +89,7 @@ struct EveryActionTests {
         try await terminal.wait(forText: "Publish to the default exchange")
         try await terminal.fill("body", with: "by-hand")
         try await terminal.confirm("Publish")
-        try await terminal.wait(forText: "taken by at least one queue")
+        try await terminal.wait(forText: "routed to at least one queue")
         #expect(try Clients.look(at: "inbox", at: uri).ready == 2)
 
         try terminal.press("m")
@@ -142,7 +142,7 @@ struct EveryActionTests {
 
         try await filter(terminal, "2", "inbox")
         try terminal.press("C-d")
-        try await terminal.wait(forText: "The queue goes with")
+        try await terminal.wait(forText: "Deletes the queue with")
         try await terminal.confirm("Delete")
         try await terminal.wait(forText: "delete inbox: accepted")
         #expect(throws: (any Error).self) { try Clients.look(at: "inbox", at: uri) }
@@ -165,7 +165,7 @@ struct EveryActionTests {
         try await terminal.wait(forText: "Move messages of inbox")
         try await terminal.fill("to", with: "attic")
         try await terminal.fill("count", with: "1")
-        try await terminal.confirm("Go")
+        try await terminal.confirm("Start")
         try await terminal.wait(forText: "move from inbox to attic: 1 message moved")
         #expect(try Clients.look(at: "attic", at: uri).ready == 1)
         #expect(try Clients.look(at: "inbox", at: uri).ready == 1)
@@ -198,7 +198,7 @@ struct EveryActionTests {
             try terminal.press(key)
             let screen = try await terminal.wait(forText: question)
             // RabbitMQ gives the figures of a new queue after some seconds. Until then the number must be typed.
-            let isUnknown = screen.contains { $0.contains("The broker gives no figures") }
+            let isUnknown = screen.contains { $0.contains("No message count") }
             if isUnknown { try terminal.press("Tab", "2") }
             try await terminal.confirm(button)
             try await terminal.wait(forText: "\(button.lowercased()): 2 of 2 accepted")

@@ -10,7 +10,7 @@ struct QueuesPanelTests {
         let terminal = try await TmuxSession([Repository.warren, "--amqp-port", "\(port)"])
         try await terminal.wait(forText: "LIVE")
         try await script(
-            terminal, uri: "amqp://guest:guest@127.0.0.1:\(port)/%2F", receipt: "1,000 messages gone")
+            terminal, uri: "amqp://guest:guest@127.0.0.1:\(port)/%2F", receipt: "1,000 messages deleted")
     }
 
     @Test(
@@ -71,7 +71,7 @@ struct QueuesPanelTests {
         try await terminal.wait(for: "work", ready: 1000, unacked: 0)
 
         try terminal.press("p")
-        try await terminal.wait(forText: "1,000 ready will go")
+        try await terminal.wait(forText: "1,000 ready will be deleted")
         try await terminal.confirm("Purge")
         try await terminal.wait(forText: receipt)
         try await terminal.wait(for: "work", ready: 0, unacked: 0)

@@ -66,7 +66,7 @@ struct TerminalTests {
         try terminal.press("2")
         try await terminal.wait(for: "kept", ready: 10, unacked: 0)
         try terminal.paste(String(repeating: "p\u{4}\tq\ny\n", count: 1000))
-        try await terminal.wait(forText: "pasted text is not taken for keys")
+        try await terminal.wait(forText: "Paste ignored")
         try await terminal.wait(for: "kept", ready: 10, unacked: 0)
         try terminal.press("3")
         try await terminal.wait(forText: "amq.topic")

@@ -57,8 +57,8 @@ func links() throws {
     }
     let lines = state.lines.map { $0.split(separator: " ").joined(separator: " ") }
     #expect(lines.contains("LINKS warren1 warren2 warren3"))
-    #expect(lines.contains("warren1 · CUT whole"))
-    #expect(lines.contains("warren3 whole slow +100 ms ·"))
+    #expect(lines.contains("warren1 · CUT ok"))
+    #expect(lines.contains("warren3 ok slow +100 ms ·"))
     let remote = try Fixture.console(panel: .nodes)
     #expect(!remote.lines.contains { $0.contains("LINKS") })
 }
@@ -66,9 +66,9 @@ func links() throws {
 @Test(
     "a node's state has a word, in the list, in the header and in the sentence under it",
     arguments: [
-        (FaultState.State.paused, "paused", "it stands still"),
-        (.minority, "minority", "it runs and reaches no majority"),
-        (.starting, "starting", "it starts and has not caught up"), (.crashed, "crashed", "its process is dead"),
+        (FaultState.State.paused, "paused", "frozen: the other nodes"),
+        (.minority, "minority", "cannot reach a majority"),
+        (.starting, "starting", "starting: it accepts clients"), (.crashed, "crashed", "crashed: its classic queues"),
     ])
 func states(state: FaultState.State, word: String, sentence: String) throws {
     let shown = try console { monitor in
@@ -156,7 +156,7 @@ func removableMembers() throws {
     later.nodes.value?[2].running = false
     _ = state.update(.monitor(later), at: state.now)
     #expect(!state.press([.tab, .tab, .enter]).contains { if case .perform = $0 { true } else { false } })
-    #expect(state.receipt?.text == "remove member: not the one on warren1 now, too few of the others are up")
+    #expect(state.receipt?.text == "remove member: warren1 must stay, too few other members are up")
 }
 
 @Test("the leaders of quorum queues are spread behind a question that says who leads how many")
@@ -171,7 +171,7 @@ func spreadLeaders() throws {
     _ = state.update(.reread(ticket, .success(.rebalancing(reading))), at: state.now)
     let text = state.lines.joined(separator: "\n")
     #expect(text.contains("Spread leaders?"))
-    #expect(text.contains("Quorum queues led now: warren1"))
+    #expect(text.contains("Leaders of quorum queues: warren1"))
     #expect(state.press([.enter]).isEmpty, "the focus is on Cancel")
 }
 
@@ -204,7 +204,7 @@ func unknownAlarms() throws {
     }
     let state = try Fixture.console(monitor: monitor, panel: .nodes)
     #expect(state.lines[0].contains("nodes 3/3") && state.lines[0].contains("alarms –"))
-    #expect(state.lines.contains { $0.contains("rabbit@mq-1: up; the broker gives no figures.") })
+    #expect(state.lines.contains { $0.contains("rabbit@mq-1: up; the broker reports no statistics.") })
 }
 
 @Test("on a broker that records nothing the panel shows leaders, how closely they are known, and no confirms")
@@ -233,12 +233,12 @@ func polledCluster() throws {
     let text = state.lines.joined(separator: "\n")
     #expect(text.contains("invoices lost its leader between 00:01:00 and 00:01:02  LOST –  duplicated –"))
     #expect(text.contains("1 s/cell"))
-    #expect(text.contains("leaders, seen every 1.00 s; confirms are not measured here"))
+    #expect(text.contains("leaders, polled every 1.00 s; confirms are not measured here"))
     func end(of name: String) -> Substring? { state.lines.first { $0.dropFirst().hasPrefix(name) }?.suffix(11) }
     #expect(end(of: "invoices quorum")?.hasSuffix(" 0.9–3.1 s") == true)
     #expect(
         end(of: "mail classic")?.hasSuffix(" down") == true && end(of: "audit.tx classic")?.hasSuffix(" up") == true)
-    #expect(text.contains("░ perhaps no leader"))
+    #expect(text.contains("░ possibly no leader"))
     #expect(text.contains("by +2.0 invoices         rabbit@mq-3 elected"))
 }
 
@@ -256,7 +256,7 @@ func probe() throws {
     var without = console(nil, Fixture.monitor())
     #expect(without.press(["p"]).isEmpty && without.receipt?.text.contains("no AMQP address is known") == true)
     var recorded = console("warren.canary.x", FailoverFixture.monitor(now: 9_750))
-    #expect(recorded.press(["p"]).isEmpty && recorded.receipt?.text.contains("recorded here already") == true)
+    #expect(recorded.press(["p"]).isEmpty && recorded.receipt?.text.contains("records confirms itself") == true)
     var state = console("warren.canary.x", Fixture.monitor())
     #expect(state.lines.contains { $0.contains("confirms are not measured; p starts a probe") })
     guard case .reread(let ticket, .startProbe(canary))? = state.press(["p"]).first else {

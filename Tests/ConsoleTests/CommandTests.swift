@@ -39,7 +39,7 @@ func emptyCommand(line: String) throws {
         ("purgee", "Unknown command :purgee. Tab lists all."), ("  x", "Unknown command :x. Tab lists all."),
         ("ex", ":ex may be :exchanges, :export. Type more of it; Tab lists them."),
         ("p", ":p may be :page-down, :page-up, :past and 8 more. Type more of it; Tab lists them."),
-        ("sort now", ":sort takes nothing behind it."), ("vhost", ":vhost needs the name of a vhost."),
+        ("sort now", ":sort takes no argument."), ("vhost", ":vhost needs the name of a vhost."),
         ("unlock ", ":unlock needs the endpoint's name."),
         ("refresh fast", ":refresh takes seconds from 0.5 to 60, not fast."),
         ("refresh 0.1", ":refresh takes seconds from 0.5 to 60, not 0.1."),
@@ -71,7 +71,7 @@ func namedObject() throws {
         state.press(":queue mail".map(Key.character) + [.enter]).contains(
             .open(.queue(QueueID(vhost: "/", name: "mail")))))
     _ = state.press(":purge orders.u".map(Key.character) + [.enter])
-    #expect(state.dialog == nil && state.receipt?.text == "There is no queue orders.u. Tab lists the names.")
+    #expect(state.dialog == nil && state.receipt?.text == "Unknown queue orders.u. Tab lists all.")
 }
 
 @Test("a name that two vhosts have is not guessed")
@@ -158,7 +158,7 @@ func runningCommands() throws {
     #expect(try running("overview").state.panel == .overview)
     #expect(try running("theme light").state.theme.name == "light")
     #expect(
-        try running("theme pink").state.receipt?.text.hasPrefix("There is no theme pink. There are dark,") == true)
+        try running("theme pink").state.receipt?.text.hasPrefix("Unknown theme pink. Choose from dark,") == true)
     #expect(try running("refresh 10").effects.contains(.setInterval(.seconds(10))))
     #expect(try running("refresh").effects.contains(.refresh))
     let listed = try running("vhost other one").effects.compactMap {
@@ -177,7 +177,7 @@ func runningCommands() throws {
 func commandElsewhere() throws {
     var state = try Fixture.console(panel: .overview)
     _ = state.press(":purge".map(Key.character) + [.enter])
-    #expect(state.receipt?.text == ":purge works in Queues, One queue, or with a name behind it.")
+    #expect(state.receipt?.text == ":purge works in Queues, One queue, or with a name after it.")
     #expect(state.dialog == nil)
     state = try Fixture.console(panel: .exchanges)
     _ = state.press(":declare".map(Key.character) + [.enter])

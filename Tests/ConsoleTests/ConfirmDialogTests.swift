@@ -134,13 +134,13 @@ func typedName(ready: Int) {
 
 @Test("a figure that is not known counts as many, and growing past the limit asks for the name")
 func unknownCountsAsMany() {
-    #expect(dialog(ready: nil).doubt == .unknown)
+    #expect(dialog(ready: nil).typingReason == .unknown)
     var dialog = dialog(ready: 5)
     #expect(press([.tab], in: &dialog) == .stays)
     dialog.read(.success(radius(queue(ready: 50_000), readAt: .seconds(6))))
     #expect(press([.enter], in: &dialog) == .stays)
     dialog.read(.success(radius(queue(ready: 5), readAt: .seconds(12))))
-    #expect(dialog.doubt == .much)
+    #expect(dialog.typingReason == .manyMessages)
 }
 
 @Test("a queue made a moment ago has no figures yet; once it has small ones, no name is asked for")
@@ -148,7 +148,7 @@ func unknownBecomesKnown() {
     var dialog = dialog(ready: nil)
     #expect(press([.tab, .tab, .enter], in: &dialog) == .stays)
     dialog.read(.success(radius(queue(ready: 3), readAt: .seconds(6))))
-    #expect(dialog.doubt == nil && press([.enter], in: &dialog) == .confirmed)
+    #expect(dialog.typingReason == nil && press([.enter], in: &dialog) == .confirmed)
 }
 
 @Test("a reading older than five seconds is taken again, and its age is said")
@@ -159,26 +159,26 @@ func rereading() {
     let radius = radius(queue(ready: 28_412, unacked: 50), readAt: .seconds(3))
     #expect(
         radius.sentences(at: .seconds(6)) == [
-            "28,412 ready will go (3.0s old).", "50 unacked stay with their consumers and may return.",
+            "28,412 ready will be deleted (3.0s old).", "50 unacked stay with their consumers and may be requeued.",
         ])
 }
 
 @Test(
     "clearing a policy says for which queues it counts, and of how many that is known",
     arguments: [
-        ([], 9, "It counts for no queue (of 9; 3.0s old)."),
-        (["a"], 9, "It counts for 1 queue (of 9; 3.0s old): a."),
-        (["a", "b", "c", "d", "e"], 9, "It counts for 5 queues (of 9; 3.0s old): a, b, c, d, e."),
+        ([], 9, "It applies to no queue (of 9; 3.0s old)."),
+        (["a"], 9, "It applies to 1 queue (of 9; 3.0s old): a."),
+        (["a", "b", "c", "d", "e"], 9, "It applies to 5 queues (of 9; 3.0s old): a, b, c, d, e."),
         (
             ["a", "b", "c", "d", "e", "f", "g"], 1200,
-            "It counts for 7 queues (of 9 read, of 1,200; 3.0s old): a, b, c, d, e and 2 more."
+            "It applies to 7 queues (of 9 read, of 1,200; 3.0s old): a, b, c, d, e and 2 more."
         ),
     ])
 func policyRadius(queues: [String], total: Int, counted: String) throws {
     let policy = try #require(Fixture.policies.last)
     let reading = PolicyReading(policy: policy, queues: queues, read: 9, total: total)
-    let ends = "What it sets ends at once: max-length=100000 overflow=reject-publish."
-    let next = queues.isEmpty ? [] : ["Another policy that matches counts instead, or none."]
+    let ends = "These settings end at once: max-length=100000 overflow=reject-publish."
+    let next = queues.isEmpty ? [] : ["If another policy matches, that one applies instead."]
     #expect(reading.sentences(age: "3.0s old") == [counted, ends] + next)
 }
 
@@ -231,9 +231,9 @@ func lateAnswer() throws {
 func receipts() {
     let purge = Mutation.purgeQueue(QueueID(vhost: "/", name: "jobs"))
     #expect(Receipt.finished(purge, .success(.accepted)).text == "purge jobs: accepted")
-    #expect(Receipt.finished(purge, .success(.removed(1_000))).text == "purge jobs: 1,000 messages gone")
+    #expect(Receipt.finished(purge, .success(.removed(1_000))).text == "purge jobs: 1,000 messages deleted")
     let failed = Receipt.finished(purge, .failure(.notFound("queue 'jobs'")))
     #expect(failed.outcome == .failed && failed.text.contains("does not exist"))
     let unknown = Receipt.finished(purge, .failure(.timedOut("mq", after: .seconds(5))))
-    #expect(unknown.text.contains("not known whether"))
+    #expect(unknown.text.contains("result unknown"))
 }

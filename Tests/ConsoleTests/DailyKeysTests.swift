@@ -239,9 +239,9 @@ func travelling() throws {
     _ = state.press([","])
     #expect(ready() == 28_001)
     _ = state.press([","])
-    #expect(ready() == 28_001 && state.receipt?.text == "nothing older is kept")
+    #expect(ready() == 28_001 && state.receipt?.text == "No older data")
     _ = state.press(["p"])
-    #expect(state.dialog == nil && state.receipt?.text.contains("this is the past") == true)
+    #expect(state.dialog == nil && state.receipt?.text.contains("old data is shown") == true)
     _ = state.press(["."])
     #expect(ready() == 28_002)
     let newest = Fixture.monitor { monitor in
@@ -254,7 +254,7 @@ func travelling() throws {
     _ = state.press(["z"])
     #expect(ready() == 30_000 && !state.lines[0].contains("FROZEN"))
     _ = state.press([",", ".", "."])
-    #expect(ready() == 30_000 && state.receipt?.text == "this is now")
+    #expect(ready() == 30_000 && state.receipt?.text == "Already live")
 }
 
 @Test("at the end the probe that runs is stopped, even if the screen shows the time before it")
@@ -283,7 +283,7 @@ func pastIsBounded() throws {
                 monitor.overview.sampledAt = .seconds(100 + step)
             })
     }
-    #expect(past.pictures.count == Past.pictureLimit)
+    #expect(past.states.count == Past.stateLimit)
     let many = (0..<500).map { Fixture.stub("q\($0)") }
     for step in 0..<50 {
         past.record(
@@ -292,6 +292,6 @@ func pastIsBounded() throws {
                 monitor.queues.value?.items = many
             })
     }
-    #expect(past.pictures.reduce(0) { $0 + ($1.queues.value?.items.count ?? 0) } <= Past.rowLimit)
-    #expect(past.pictures.last?.overview.sampledAt == .seconds(1_049))
+    #expect(past.states.reduce(0) { $0 + ($1.queues.value?.items.count ?? 0) } <= Past.rowLimit)
+    #expect(past.states.last?.overview.sampledAt == .seconds(1_049))
 }

@@ -65,7 +65,7 @@ private struct ActionCheck {
             #expect(state.receipt?.text.hasPrefix("unbind: choose a binding") == true)
         case .undo:
             _ = press()
-            #expect(state.receipt?.text == "undo: no single queue was deleted here")
+            #expect(state.receipt?.text == "undo: nothing to undo; only deleting one queue can be undone")
         case .mark, .markRange, .markAll, .invertMarks: checkMarks()
         case .faultMenu, .restartNode, .watch, .probe, .addReplica, .removeReplica, .transferLeader,
             .rebalance:
@@ -76,7 +76,7 @@ private struct ActionCheck {
         case .past, .future: checkTime()
         case .follow:
             _ = press()
-            #expect(state.queues.window.holdsLine)
+            #expect(state.queues.window.keepsRowInPlace)
         case .copy: #expect(press() == [.copy("invoices")])
         case .export: #expect(press() == [.export(TableExport(state.queues))])
         case .nextTheme:

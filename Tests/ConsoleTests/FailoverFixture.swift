@@ -130,7 +130,7 @@ enum FailoverFixture {
         let first = monitor(now: 9_500, change)
         var state = ConsoleState(
             settings: settings, monitor: first, size: Size(columns: columns, rows: rows), panel: panel)
-        state.hurtHere = ["warren2"]
+        state.faultedNodes = ["warren2"]
         for time in stride(from: 9_500, through: now, by: 250) {
             var next = monitor(now: time, change)
             next.recording = state.monitor.recording

@@ -55,15 +55,15 @@ func secondLoss() throws {
 @Test("comma and period go through the recording by half a width, and say where it ends")
 func stepping() throws {
     var state = try FailoverFixture.console()
-    let start = state.failoverPicture(state.size).window
+    let start = state.failoverTimeline(state.size).window
     _ = state.press([","])
-    #expect(state.failoverPicture(state.size).window.start == start.start - 23 * start.cell)
+    #expect(state.failoverTimeline(state.size).window.start == start.start - 23 * start.cell)
     _ = state.press(["."])
-    #expect(state.failoverPicture(state.size).window == start)
+    #expect(state.failoverTimeline(state.size).window == start)
     for _ in 0..<200 { _ = state.press([","]) }
-    #expect(state.receipt?.text == "nothing older is kept")
+    #expect(state.receipt?.text == "No older data")
     for _ in 0..<400 { _ = state.press(["."]) }
-    #expect(state.receipt?.text == "this is now")
+    #expect(state.receipt?.text == "Already live")
 }
 
 @Test("space watches a queue or watches it no more, at most ten")
@@ -79,10 +79,10 @@ func watching() throws {
     _ = state.update(.monitor(full), at: state.now)
     // A queue that was not added by hand gives way to the new one.
     #expect(state.press([" "]) != [])
-    full.watchedByHand = Set(full.watched)
+    full.watchedByUser = Set(full.watched)
     _ = state.update(.monitor(full), at: state.now)
     #expect(state.press([" "]).isEmpty)
-    #expect(state.receipt?.text == "watch: at most 10 queues; take one away first")
+    #expect(state.receipt?.text == "watch: at most 10 queues; unwatch one first")
 }
 
 @Test("the selected queue is the one that the lanes are about, and Enter opens it")
@@ -105,7 +105,7 @@ func events() throws {
     #expect(state.place == .detail(.queues) && state.queues.opened?.name == "orders.eu")
     state = try FailoverFixture.console()
     _ = state.press([.tab, .enter])
-    #expect(state.receipt?.text.hasPrefix("the picture is around this loss") == true)
+    #expect(state.receipt?.text.hasPrefix("Showing this failure") == true)
 }
 
 @Test("up to now what happened last is on top, and the selected event stays selected when another comes")
@@ -113,7 +113,7 @@ func newestFirst() throws {
     var state = try FailoverFixture.console()
     _ = state.press(["z", .tab, "j"])
     func row(_ text: String) -> Int? { state.lines.firstIndex { $0.contains(text) } }
-    let (last, first) = (try #require(row("lives on warren2")), try #require(row("process died")))
+    let (last, first) = (try #require(row("stored only on warren2")), try #require(row("process died")))
     #expect(last < first)
     #expect(state.lines[last + 1].hasPrefix(">") && state.lines[last + 1].contains("warren3 promoted"))
     let next = answer(18_000, state) { $0.events.append(FailoverFixture.event(7_900, .nodeUp, "warren2", by: true)) }
@@ -159,7 +159,7 @@ func faultMenu() throws {
     let text = state.lines.joined(separator: "\n")
     #expect(text.contains("Crash node?"))
     #expect(text.contains("orders.eu, payments lose their leaders; other members take over."))
-    #expect(text.contains("mail lives there alone and cannot be reached until it is back."))
+    #expect(text.contains("mail has no replica and is unavailable until the node is back."))
     #expect(state.press([.enter]).isEmpty, "the focus is on Cancel")
     #expect(state.dialog == nil)
     effects = state.press(["f", .right, "c"])
@@ -216,7 +216,7 @@ func restartKey() throws {
     #expect(mutation == .inject(.node("warren2", .restart)))
     var calm = try FailoverFixture.console(now: 9_750)
     #expect(calm.press(["r"]).isEmpty)
-    #expect(calm.receipt?.text == "restart: every node is up and every link is whole")
+    #expect(calm.receipt?.text == "restart: all nodes are up and all links work")
     var cut = try FailoverFixture.console(now: 9_750) { $0.faults.value?.links[2].isCut = true }
     guard case .reread(_, let heal)? = cut.press(["r"]).first else {
         Issue.record("nothing was read")
@@ -235,7 +235,7 @@ func barredFaults() throws {
     #expect(!state.lines[23].contains("fault"))
     var other = try Fixture.console(panel: .failover)
     _ = other.press(["f"])
-    #expect(other.receipt?.text.contains("only Warren's own cluster can be hurt") == true)
+    #expect(other.receipt?.text.contains("only Warren's own cluster supports faults") == true)
     #expect(!other.lines[23].contains("fault"))
 }
 
@@ -285,9 +285,9 @@ func opensAfterFault() throws {
 }
 
 @Test("a loss that nobody caused here is told of in a line, which becomes more exact and goes with the panel")
-func lossLine() throws {
+func lossReceipt() throws {
     var state = try FailoverFixture.console(now: 9_750, panel: .queues)
-    state.hurtHere = []
+    state.faultedNodes = []
     _ = state.press(["s"])
     func see(_ now: Double) {
         let next = answer(now, state)
@@ -324,7 +324,7 @@ func clusterTour() throws {
     #expect(state.lines[22].hasPrefix(" Tour 1/7"))
     state.tour = .crash
     for (keys, text) in [
-        ([], "press 6 for the nodes: one of them will crash"), (["6"], "choose a node and press f to crash it"),
+        ([], "press 6 to see the nodes; then crash one"), (["6"], "choose a node and press f to crash it"),
         (["j", "f"], "press c to crash warren2"), (["c"], "press tab, then enter, to crash warren2"),
     ] as [([Key], String)] {
         _ = state.press(keys)

@@ -23,7 +23,7 @@ func crash() throws {
              warren1            ▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒██████████████████████████████      LEADER
              warren2            ██████████████×································        down
              warren3            ▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒    follower
-             confirms of 3 of 8 queues:                                       space watches
+             confirms of 3 of 8 queues:                                        space: watch
             >orders.eu quorum   ▇▆▇▇▇▇▆▇▇▇▇▆▇▇░░░░▇▇▇▆▇▇▇▇▆▇▇▇▇▆▇▇▇▇▆▇▇▇▇▆▇▇▇▇▆       90 ms
              payments mirrored  ▆▇▇▆▇▇▆▇▇▆▇▇▆▇░░░░░░░▆▇▇▆▇▇▆▇▇▆▇▇▆▇▇▆▇▇▆▇▇▆▇▇▆▇      150 ms
              mail classic       ▇▆▇▇▆▇▇▆▇▇▆▇▇▆░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░      7.0 s…
@@ -34,8 +34,8 @@ func crash() throws {
                 +0.061 orders.eu        warren1 elected, term 8
                 +0.084 orders.eu        warren3 has caught up; the 37 confirmed, none twice
                 +0.141 payments         mirror warren3 promoted; 10 unacked requeued
-                +0.142 mail             lives on warren2 only; 404 until it returns
-             Still safe: 2 of 3 is a majority. One more down: orders.eu stops, 0 lost.
+                +0.142 mail             stored only on warren2; 404 until it returns
+             Still safe. If one more node fails, orders.eu stops; nothing is lost.
             """)
 }
 
@@ -43,10 +43,10 @@ func crash() throws {
 func calm() throws {
     let state = try FailoverFixture.console(now: 9_750)
     let text = body(state).joined(separator: "\n")
-    #expect(text.contains("Nothing has happened: press f to crash, pause or cut off a node."))
+    #expect(text.contains("No failure so far: press f to crash, pause or cut off a node."))
     #expect(text.contains("-2.0s") && text.contains("now    CONFIRMS"))
     #expect(text.contains("860/s") && !text.contains("░░"))
-    #expect(text.contains("Still safe: 3 of 3 is a majority. One may fail and nothing replicated stops."))
+    #expect(text.contains("Still safe. If one node fails, no replicated queue stops."))
 }
 
 @Test("a narrow screen keeps what was lost, how long each queue stood still, and what is safe")
@@ -56,8 +56,8 @@ func narrow() throws {
     #expect(lines[2] == " warren2 crashed 11:02:14.000 …  LOST 0")
     #expect(lines[3].hasPrefix(">orde….eu Q ") && lines[3].hasSuffix("90 ms"))
     #expect(lines[5].hasPrefix(" mail C") && lines[5].hasSuffix("7.0 s…"))
-    #expect(lines[6] == " Still safe: 2 of 3 is a majority. One")
-    #expect(lines[7] == " more down: orders.eu stops, 0 lost.")
+    #expect(lines[6] == " Still safe. If one more node fails,")
+    #expect(lines[7] == " orders.eu stops; nothing is lost.")
 }
 
 @Test(
@@ -88,8 +88,8 @@ func notByColourAlone() throws {
 func nothingKnown() throws {
     let state = try Fixture.console(panel: .failover)
     let text = body(state).joined(separator: "\n")
-    #expect(text.contains("Nothing is known of the cluster yet."))
-    #expect(text.contains("Nothing is known of the nodes yet."))
+    #expect(text.contains("No data about the cluster yet."))
+    #expect(text.contains("No data about the nodes yet."))
 }
 
 @Test("at 80 columns and 24 rows there is room for five queues, whatever happened")
@@ -125,7 +125,7 @@ func bounds(least: Double, most: Double?, text: String) {
 }
 
 @Test("a first look at a cluster that lost a node says what is down, and not that nothing has happened")
-func firstLook() throws {
+func firstPoll() throws {
     var monitor = Fixture.monitor { $0.nodes.value?[1].running = false }
     var timeline = ClusterTimeline(now: 60_000, wallClock: 0)
     timeline.nodes = Fixture.nodes.map { .init(name: $0.name, state: $0.name == "rabbit@mq-2" ? .crashed : .running) }
@@ -137,7 +137,7 @@ func firstLook() throws {
         size: Size(columns: 80, rows: 24), panel: .failover
     ).split(separator: "\n")
     #expect(lines[0].contains("! rabbit@mq-2 down  "))
-    #expect(lines[3] == " rabbit@mq-2 is down since before the first look.")
+    #expect(lines[3] == " rabbit@mq-2 is down since before the console started.")
     #expect(lines.contains { $0.hasPrefix(" mail classic") && $0.hasSuffix(" down") })
 }
 
@@ -151,7 +151,7 @@ func firstLookAlone() throws {
         .init(vhost: "/", name: "mail", type: "classic", members: ["rabbit@mq-2"]),
         .init(vhost: "/", name: "orders", type: "quorum", leader: names[0], members: names, online: names),
     ]
-    monitor.recording.take(timeline, isLook: true)
+    monitor.recording.take(timeline, isPolled: true)
     monitor.watched = monitor.recording.queues.map(\.id)
     let lines = Snapshot.text(
         of: monitor, settings: ConsoleSettings(themes: try ThemeLibrary(wanted: nil, environment: [:])),

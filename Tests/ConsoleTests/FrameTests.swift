@@ -31,8 +31,8 @@ func listAt80() throws {
 
 
 
-             payments: prefetch 10 is full, nothing acked for 60s. Nothing moves until
-             consumer pay-2 acks or dies. Grows by 2.0/s: more comes in than is taken.
+             payments: prefetch 10 is full, no ack for 60s. Blocked until pay-2 acks or
+             disconnects. Growing by 2.0/s: consumers can't keep up.
             ────────────────────────────────────────────────────────────────────────────────
 
              enter open  c declare  p purge  ^d delete  / filter  s sort     ? help  q quit
@@ -169,7 +169,7 @@ func unreachable() throws {
 func connecting() throws {
     let state = try Fixture.console(monitor: MonitorState(endpoints: ["http://mq.example:15672"]))
     #expect(state.lines[0].hasSuffix("alarms –  age –  CONNECTING"))
-    #expect(state.lines.contains(" Asking http://mq.example:15672 …"))
+    #expect(state.lines.contains(" Loading from http://mq.example:15672 …"))
 }
 
 @Test("alarms and nodes that are down stand in the header in words")

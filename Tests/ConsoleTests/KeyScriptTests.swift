@@ -74,7 +74,7 @@ func sorting() throws {
 func unsorted() throws {
     var monitor = Fixture.monitor()
     monitor.queues.value?.isUnsorted = true
-    #expect(try Fixture.console(monitor: monitor).lines[3].contains("sorted here: the broker failed to"))
+    #expect(try Fixture.console(monitor: monitor).lines[3].contains("sorted here: the broker could not sort"))
 }
 
 @Test("a filter previews what is loaded and asks the broker on Enter")
@@ -223,8 +223,8 @@ func purging() throws {
         return
     }
     _ = state.update(.reread(ticket, .success(.purging(Fixture.stalled(ready: 990)))), at: state.now)
-    #expect(state.lines.contains { $0.contains("990 ready will go (0.0s old, the broker counts every 5.0s).") })
-    #expect(state.lines.contains { $0.contains("10 unacked stay with their consumers and may return.") })
+    #expect(state.lines.contains { $0.contains("990 ready will be deleted (0.0s old, statistics update every") })
+    #expect(state.lines.contains { $0.contains("10 unacked stay with their consumers and may be requeued.") })
     #expect(state.press([.tab, .enter]).first == .perform(.purgeQueue(id)))
     let after = state.update(.performed(.purgeQueue(id), .success(.accepted)), at: state.now)
     #expect(after.contains(.refresh))

@@ -41,8 +41,8 @@ struct MovingMessagesTests {
                 columns: 120, rows: 36, monitor: Fixture.monitor(queues: [queue], capabilities: broker))
             _ = state.press(["M"])
             guard case .form(let form)? = state.dialog, let warning = form.warning else { throw NoForm() }
-            #expect(warning.hasSuffix("may change its order.") != isSaid)
-            #expect(warning.contains("after 20 times it is dropped") == isSaid)
+            #expect(warning.hasSuffix("may be reordered.") != isSaid)
+            #expect(warning.contains("after 20 deliveries a message is dropped") == isSaid)
         }
     }
 
@@ -66,7 +66,7 @@ struct MovingMessagesTests {
     func problems() throws {
         var state = try Fixture.console(monitor: Fixture.objects())
         for (to, only, problem) in [
-            ("", "", "name the queue the messages go to"), ("invoices", "", "they are in that queue already"),
+            ("", "", "enter the target queue"), ("invoices", "", "the target must be another queue"),
             ("attic", "age>2", "an age is a number with s, m, h or d, such as age>2h"),
             ("attic", "reason=bad", "a reason is one of rejected, expired, maxlen, delivery_limit"),
         ] {
@@ -98,7 +98,7 @@ struct MovingMessagesTests {
         _ = state.update(.trouble(String(repeating: "a long text of trouble ", count: 8)), at: state.now)
         #expect(state.lines.contains { $0.contains("── moving invoices → attic") }, "words of several lines leave it")
         #expect(state.send(.move(order)).isEmpty)
-        #expect(state.receipt?.text == "move: one from invoices is under way; S stops it")
+        #expect(state.receipt?.text == "move: a move from invoices is still running; S stops it")
 
         #expect(state.press(["S"]) == [.stopMove])
         tally.moved = 5_000
@@ -112,7 +112,7 @@ struct MovingMessagesTests {
                 == Receipt(
                     outcome: .failed,
                     text: "move from invoices to attic: 5,000 messages moved; 3 stay: their user-id is another user's; "
-                        + "up to 40 may be at both places; the broker closed the connection; stopped"))
+                        + "up to 40 may be duplicated; the broker closed the connection; stopped"))
     }
 
     /// Shows a message that was read from the queue of invoices.
@@ -146,13 +146,13 @@ struct MovingMessagesTests {
         for body in ["two\nlines", "two\tcolumns"] {
             show(body, &state)
             _ = state.press(["e"])
-            #expect(state.receipt?.text.contains("several lines or tabs") == true)
+            #expect(state.receipt?.text.contains("only one line of text without tabs") == true)
             _ = state.press([.escape])
             state.receipt = nil
         }
         show("gone", &state, mode: .remove)
         _ = state.press(["e"])
-        #expect(state.receipt?.text == "edit: it was taken out of the queue; publish it anew")
+        #expect(state.receipt?.text == "edit: the message is no longer in the queue; publish a new one")
     }
 
     /// Says that it has moved one message.
@@ -210,6 +210,6 @@ struct MovingMessagesTests {
         _ = state.update(.interrupted([record]), at: state.now)
         #expect(
             state.receipt?.text
-                == "move from invoices to attic was cut off: up to 1,000 messages may be in both, at here")
+                == "move from invoices to attic was interrupted: up to 1,000 messages may be duplicated, at here")
     }
 }

@@ -51,8 +51,8 @@ private let exclusive = first { $0.exclusive = true }
 private let minority = first { $0.state = "minority" }
 
 private let impossible = [
-    Impossible("get from a stream", .getMessages, "a stream is read by consumers alone", stream),
-    Impossible("purge a stream", .purgeQueue, "a stream drops messages by age and size alone", stream),
+    Impossible("get from a stream", .getMessages, "only consumers can read a stream", stream),
+    Impossible("purge a stream", .purgeQueue, "streams cannot be purged; they drop messages by age and size", stream),
     Impossible("move out of a stream", .move, "messages cannot be taken out of a stream", stream),
     Impossible("purge an exclusive queue", .purgeQueue, "exclusive to the connection", exclusive),
     Impossible("delete an exclusive queue", .deleteQueue, "exclusive to the connection", exclusive),
@@ -62,20 +62,22 @@ private let impossible = [
     Impossible("get where the node is down", .getMessages, "its node rabbit@mq-1 is down") { monitor in
         monitor.nodes.value?[0].running = false
     },
-    Impossible("take back what was not deleted", .undo, "no single queue was deleted here"),
+    Impossible("take back what was not deleted", .undo, "nothing to undo; only deleting one queue can be undone"),
     Impossible(
-        "add a member on 3.12", .addReplica, "from 3.13 on over HTTP", after: ["2", .enter], broker(.rabbitMQ, "3.12.1")
+        "add a member on 3.12", .addReplica, "the console needs 3.13 or later", after: ["2", .enter],
+        broker(.rabbitMQ, "3.12.1")
     ),
     Impossible("add a member of a classic queue", .addReplica, "only a quorum queue", after: ["2", .enter]) { monitor in
         broker(.rabbitMQ, "4.3.6")(&monitor)
         first { $0.type = "classic" }(&monitor)
     },
-    Impossible("remove the only member", .removeReplica, "it has one member only", after: ["2", .enter]) { monitor in
+    Impossible("remove the only member", .removeReplica, "the queue has only one member", after: ["2", .enter]) {
+        monitor in
         broker(.rabbitMQ, "4.3.6")(&monitor)
         first { $0.members = ["rabbit@mq-1"] }(&monitor)
     },
     Impossible(
-        "remove a member when the others are no majority", .removeReplica, "too few of its members are up",
+        "remove a member when the others are no majority", .removeReplica, "too few members are up",
         after: ["2", .enter]
     ) { monitor in
         broker(.rabbitMQ, "4.3.6")(&monitor)
@@ -84,7 +86,7 @@ private let impossible = [
             $0.online = ["rabbit@mq-1"]
         }(&monitor)
     },
-    Impossible("add a member to all", .addReplica, "every node has one", after: ["2", .enter]) { monitor in
+    Impossible("add a member to all", .addReplica, "every node has a member already", after: ["2", .enter]) { monitor in
         broker(.rabbitMQ, "4.3.6")(&monitor)
         first { $0.members = Fixture.nodes.map(\.name) }(&monitor)
     },
@@ -96,9 +98,9 @@ private let impossible = [
         broker(.rabbitMQ, "4.3.6", [.monitoring, .policymaker])),
     Impossible("spread leaders of LavinMQ", .rebalance, "no quorum queues", after: ["6"], broker(.lavinMQ, "2.9.1")),
     Impossible("hurt a RabbitMQ", .faultMenu, "only Warren's own cluster", after: ["6"], broker(.rabbitMQ, "4.3.6")),
-    Impossible("delete the default exchange", .deleteExchange, "belongs to the broker", after: ["3"]),
-    Impossible("delete amq.topic", .deleteExchange, "belongs to the broker", after: ["3", "j"]),
-    Impossible("bind from the default exchange", .bind, "takes no bindings", after: ["3"]),
+    Impossible("delete the default exchange", .deleteExchange, "built-in exchanges", after: ["3"]),
+    Impossible("delete amq.topic", .deleteExchange, "built-in exchanges", after: ["3", "j"]),
+    Impossible("bind from the default exchange", .bind, "cannot be bound", after: ["3"]),
     Impossible("publish to an internal exchange", .publish, "only other exchanges publish", after: ["3", "j", "j"]) {
         $0.exchanges.value?.items[2].internal = true
     },
@@ -110,10 +112,10 @@ private let impossible = [
         "clear a policy with management alone", .clearPolicy, "needs the tag policymaker", after: ["8"],
         broker(.rabbitMQ, "4.3.6", [.management])),
     Impossible(
-        "close another user's connection", .closeConnection, "it is a connection of orders", after: ["4"],
+        "close another user's connection", .closeConnection, "the connection belongs to orders", after: ["4"],
         broker(.rabbitMQ, "4.3.6", [.monitoring])),
     Impossible(
-        "close another user's channel", .closeConnection, "it is a connection of orders", after: ["5"],
+        "close another user's channel", .closeConnection, "the connection belongs to orders", after: ["5"],
         broker(.rabbitMQ, "4.3.6", [.monitoring])),
 ]
 
@@ -154,7 +156,7 @@ private func markedStream() throws {
     }
     #expect(question.mutations == [.purgeQueue(QueueID(vhost: "/", name: "orders.eu"))])
     let words = question.sentences(at: state.now)
-    #expect(words.last == "Left out: invoices (a stream drops messages by age and size alone).")
+    #expect(words.last == "Left out: invoices (streams cannot be purged; they drop messages by age and size).")
 }
 
 @Test("RabbitMQ 4 is not asked for mirrored queues")

@@ -82,7 +82,7 @@ func channelsAt80() throws {
              10.0.4.17:50112 (2)       orders    -    100      0      -    360      -      0
             >10.0.4.19:50000 (3)       payments  -     10     10      -      0      -      0
             """)
-    #expect(state.lines.contains { $0.contains("its prefetch is full and nothing is acknowledged") })
+    #expect(state.lines.contains { $0.contains("prefetch is full, no acks arrive") })
 }
 
 @Test("every panel and every detail is drawn at every size, and whatever key is pressed")
@@ -169,8 +169,8 @@ func deleteExchange() throws {
     }
     let exchange = try #require(Fixture.exchanges.first { $0.id == id })
     _ = state.update(.reread(ticket, .success(.deleting(exchange: exchange, bindings: 3))), at: state.now)
-    #expect(state.lines.contains { $0.contains("3 bindings go with it") })
-    #expect(state.lines.contains { $0.contains("820/s are published to it: their channels will be closed.") })
+    #expect(state.lines.contains { $0.contains("3 bindings will be deleted too") })
+    #expect(state.lines.contains { $0.contains("820/s are published to it: the publishers' channels will be") })
     #expect(state.press([.enter]).isEmpty, "the focus starts on Cancel")
     _ = state.press([.control("d")])
     guard case .confirm(let dialog)? = state.dialog else { return }
@@ -221,7 +221,7 @@ func publishing() throws {
     #expect(message.properties["headers"] == .object(["a": 1, "b": "x"]))
     _ = state.update(
         .performed(.publish(exchange, message), .success(.published(routed: true))), at: state.now)
-    #expect(state.lines[22] == " ✓ publish to invoices: taken by at least one queue")
+    #expect(state.lines[22] == " ✓ publish to invoices: routed to at least one queue")
 }
 
 @Test("getting messages warns that it changes them, then shows them without control characters")

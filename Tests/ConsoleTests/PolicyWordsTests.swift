@@ -66,7 +66,7 @@ func countedQueues() throws {
     var state = try console(.policies, listed: 1)
     #expect(state.lines[5].hasPrefix(">orders ") && state.lines[5].hasSuffix(" 12"))
     #expect(state.lines[6].hasPrefix(" orders (operator) ") && state.lines[6].hasSuffix(" 1"))
-    #expect(state.lines.contains { $0.contains("it holds for 12 of 12 queues.") })
+    #expect(state.lines.contains { $0.contains("it applies to 12 of 12 queues.") })
     _ = state.press(["2", "/", "n", "o", "n", "e", .enter, "8"])
     #expect(state.lines[5].hasSuffix(" 12"))
 }
@@ -77,7 +77,7 @@ func uncountedQueues() throws {
         monitor.everyQueue.value = Page(items: [], page: 1, pageSize: 1, filteredCount: 34_000, totalCount: 34_000)
     }
     #expect(many.lines[5].hasSuffix(" –"))
-    #expect(many.lines.joined().contains("for an unknown number of the 34,000 queues."))
+    #expect(many.lines.joined().contains("to an unknown number of the 34,000 queues."))
     // The list of RabbitMQ 3.10 and 4.0 does not name the operator's policy.
     let old = try console(.policies) { monitor in
         for place in 0..<12 {
@@ -99,14 +99,14 @@ func setAgain() throws {
     tabbed.pattern = "^orders\t"
     state = try console(.policies) { $0.policies.value = [tabbed] }
     _ = state.press([.enter, "c"])
-    #expect(state.dialog == nil && state.receipt?.text.contains("which a line cannot hold") == true)
+    #expect(state.dialog == nil && state.receipt?.text.contains("the form cannot edit them") == true)
 }
 
 @Test("an operator's policy is not cleared under the name of another one")
 func operatorPolicyStays() throws {
     var state = try console(.policies)
     #expect(state.press(["j", .control("d")]).isEmpty && state.dialog == nil)
-    #expect(state.lines[22].contains("an operator's policy is changed with rabbitmqctl"))
+    #expect(state.lines[22].contains("change operator policies with rabbitmqctl"))
     let effects = state.press(":clear-policy orders".map(Key.character) + [.enter])
     #expect(effects.contains { if case .reread(_, .clearPolicy(orders.id)) = $0 { true } else { false } })
 }

@@ -17,14 +17,14 @@ private func waiting(
 }
 
 private let meant: [(queue: QueueInfo, words: String)] = [
-    (waiting("log", "stream"), "log: 57 messages, kept for readers; none reads now."),
+    (waiting("log", "stream"), "log: 57 messages in the stream; no consumer is attached."),
     (
         waiting("retry", arguments: ["x-message-ttl": 30_000, "x-dead-letter-exchange": "orders"]),
         "retry: a delay queue, no consumer needed: messages wait 30s, then go to exchange orders."
     ),
     (
         waiting("wait", "quorum", policy: ["message-ttl": 60_000, "dead-letter-exchange": ""]),
-        "wait: a delay queue, no consumer needed: messages wait 60s, then go to the queue that their key names."
+        "wait: a delay queue, no consumer needed: messages wait 60s, then go to the queue named by their routing key."
     ),
     (
         waiting(

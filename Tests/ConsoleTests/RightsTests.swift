@@ -38,8 +38,8 @@ private func forgetRows(_ monitor: inout MonitorState) {
         (.monitoring, .exchanges, "No exchanges that this user may see: no permission in vhost / and 1 more."),
         (.monitoring, .policies, "No policies that this user may see: no permission in vhost / and 1 more."),
         (.monitoring, .connections, "There are no connections."),
-        (.management, .connections, "No connections of user ann; the tag 'monitoring' shows those of others."),
-        (.management, .channels, "No channels of user ann; the tag 'monitoring' shows those of others."),
+        (.management, .connections, "User ann has no connections. The tag 'monitoring' shows those of all users."),
+        (.management, .channels, "User ann has no channels. The tag 'monitoring' shows those of all users."),
     ] as [(EndpointUser.Tag, Panel, String)])
 func emptyForRights(tag: EndpointUser.Tag, panel: Panel, text: String) throws {
     let state = try console(tag, panel, closed: ["/", "team"], forgetRows)
@@ -54,15 +54,15 @@ func emptyVhosts() throws {
     }
     #expect(state.lines[5].hasPrefix(" No queues that this user may see: no permission in any vhost."))
     #expect(
-        try console(.management, .queues, forgetRows).lines[6].hasPrefix(
+        try console(.management, .queues, forgetRows).lines[5].hasPrefix(
             " There are no queues in the vhosts of user ann."))
 }
 
 @Test("a list that shows a part says which")
 func partForRights() throws {
     #expect(try console(.monitoring, .queues, closed: ["team"]).lines[3].contains("no permission in vhost team"))
-    #expect(try console(.policymaker, .connections).lines[3].contains("only those of user ann"))
-    #expect(!(try console(.administrator, .connections).lines[3].contains("only those")))
+    #expect(try console(.policymaker, .connections).lines[3].contains("only for user ann"))
+    #expect(!(try console(.administrator, .connections).lines[3].contains("only for")))
 }
 
 @Test("on the overview the totals name their owner, and the nodes what they need")
@@ -81,9 +81,9 @@ func overviewForRights() throws {
         (.monitoring, .queues, "queues", "no permission in vhost / and 1 more"),
         (.monitoring, .exchanges, "exchanges", "no permission in vhost / and 1 more"),
         (.management, .queues, "queues", "only the vhosts of user ann"),
-        (.management, .connections, "connections", "only those of user ann"),
-        (.management, .channels, "channels", "only those of user ann"),
-        (.management, .overview, "overview", "only those of user ann"),
+        (.management, .connections, "connections", "only for user ann"),
+        (.management, .channels, "channels", "only for user ann"),
+        (.management, .overview, "overview", "only for user ann"),
         (.monitoring, .connections, "connections", nil),
     ] as [(EndpointUser.Tag, Panel, String, String?)])
 func missingForRights(tag: EndpointUser.Tag, panel: Panel, part: String, text: String?) throws {

@@ -26,7 +26,7 @@ func endpointChanges() throws {
         other.endpoint = "http://mq-2.example:15672"
         _ = state.update(.monitor(other), at: state.now)
         #expect(state.dialog == nil)
-        #expect(state.lines[22] == " ! Nothing was sent: another node answers now, http://mq-2.example:15672.")
+        #expect(state.lines[22] == " ! Nothing was sent: the console has switched to http://mq-2.example:15672.")
     }
 }
 
@@ -99,7 +99,7 @@ func messageBody() {
     #expect(lines(Array("abcdefghijklmno".utf8)) == ["abcdefghij", "klmno"])
     #expect(lines(Array("ab€".utf8.dropLast()), bytes: 5).first == "ab")
     #expect(lines([0xFF, 0x00, 0x10]) == ["ff 00 10"])
-    #expect(lines(Array(repeating: UInt8(ascii: "\n"), count: 5000)).last == "… more than is shown here")
+    #expect(lines(Array(repeating: UInt8(ascii: "\n"), count: 5000)).last == "… the rest is not shown")
 }
 
 @Test("the overview looks at all queues, whatever the list of queues is filtered by")
@@ -130,7 +130,7 @@ func bulkPurge() throws {
     #expect(state.lines[22].contains("purge: 0 of 3"))
     guard case .perform(let second)? = state.update(.performed(first, .success(.removed(7))), at: state.now).first
     else { return }
-    #expect(first != second && state.lines[22].contains("purge: 1 of 3, 7 messages gone; esc stops it"))
+    #expect(first != second && state.lines[22].contains("purge: 1 of 3, 7 messages deleted; esc stops it"))
     _ = state.press([.escape])
     #expect(state.update(.performed(second, .success(.removed(1))), at: state.now) == [.refresh])
 }
@@ -162,7 +162,7 @@ func bulkTakesItsOwn() throws {
     #expect(sent(state.update(taken, at: state.now)).isEmpty)
     #expect(state.render().text.contains("gone from the queue"))
     #expect(sent(state.update(.performed(first, .success(.removed(7))), at: state.now)).count == 1)
-    #expect(state.receipt?.text == "purge: 1 of 3, 7 messages gone; esc stops it")
+    #expect(state.receipt?.text == "purge: 1 of 3, 7 messages deleted; esc stops it")
 }
 
 @Test("while a bulk runs, another one is refused, and the console says how to stop the first")
@@ -171,7 +171,7 @@ func bulkAlone() throws {
     let first = try beginBulk(&state)
     _ = state.press([" ", .control("d")])
     #expect(state.dialog == nil)
-    #expect(state.receipt?.text == "delete: not now, purge is at 0 of 3; esc stops it")
+    #expect(state.receipt?.text == "delete: wait, purge is still at 0 of 3; esc stops it")
     #expect(sent(state.update(.performed(first, .success(.removed(7))), at: state.now)).count == 1)
 }
 
@@ -183,7 +183,7 @@ func bulkOutdated() throws {
     #expect(state.lines.contains { $0.contains("(as listed 10m ago)") })
     let effects = state.press([.tab, .enter])
     #expect(sent(effects).isEmpty && effects.contains(.refresh))
-    #expect(state.receipt?.text.hasPrefix("purge: nothing was sent, the figures were over a minute old") == true)
+    #expect(state.receipt?.text.hasPrefix("purge: nothing was sent: the counts were over a minute old") == true)
     let fresh = Fixture.objects { [now = state.now] in $0.queues.sampledAt = now }
     _ = state.update(.monitor(fresh), at: state.now)
     #expect(sent(state.press(["p", .tab, .enter])).count == 1, "the marks are still there")
@@ -215,7 +215,7 @@ func bulkAfterSleep() throws {
         #expect(sent(state.update(.performed(first, .success(.removed(7))), at: morning)).isEmpty)
         #expect(
             state.receipt?.text
-                == "purge: stopped after 1 of 3, 7 messages gone; this console stood still for 8h")
+                == "purge: stopped after 1 of 3, 7 messages deleted; the console was suspended for 8h")
     }
 }
 
@@ -223,8 +223,8 @@ func bulkAfterSleep() throws {
 func bulkUnknown() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
     _ = state.press(["G", " ", .control("d")])
-    #expect(state.lines.contains { $0.contains("They go with at least 0 ready and at least 0 unacked") })
-    #expect(state.lines.contains { $0.contains("The broker gives no figures for 1 queue: type 1") })
+    #expect(state.lines.contains { $0.contains("Deletes them with at least 0 ready and at least 0 unacked") })
+    #expect(state.lines.contains { $0.contains("No message count for 1 queue: type 1") })
     #expect(sent(state.press([.tab, .tab, .enter])).isEmpty && state.dialog != nil)
     #expect(sent(state.press([.backTab, "1", .tab, .enter])).count == 1)
 }
@@ -242,7 +242,7 @@ func bulkTyped() throws {
 func undo() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
     _ = state.press(["u"])
-    #expect(state.lines[22].contains("no single queue was deleted here"))
+    #expect(state.lines[22].contains("nothing to undo; only deleting one queue can be undone"))
     guard case .reread(let ticket, _)? = state.press([.control("d")]).first else { return }
     var queue = Fixture.queue("invoices", "quorum", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
     queue.arguments = ["x-max-length": 50_000]
@@ -315,7 +315,7 @@ func undoAgain() throws {
         _ = state.update(.performed(declare, result), at: state.now)
     }
     _ = state.press(["u"])
-    #expect(state.receipt?.text.contains("no single queue was deleted here") == true)
+    #expect(state.receipt?.text.contains("nothing to undo; only deleting one queue can be undone") == true)
 }
 
 @Test("the action menu names everything that can be done here, with its key, and does it")

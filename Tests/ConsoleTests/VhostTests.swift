@@ -17,7 +17,7 @@ func unknownVhost() throws {
     var state = try console()
     let rows = state.queues.rows.count
     let effects = state.press(":vhost nope".map(Key.character) + [.enter])
-    #expect(state.lines[22].contains("no vhost 'nope' that this user may see; v lists them"))
+    #expect(state.lines[22].contains("Unknown vhost 'nope', or hidden from this user. v lists all."))
     #expect(state.lines[0].contains("vhost:all") && state.queues.rows.count == rows)
     #expect(effects.contains(.refresh), "one that was made a moment ago is known the next time")
 }

@@ -153,7 +153,7 @@ func hitQueuesFirst() {
     var list = WatchList()
     func offer(_ queues: [QueueInfo], down: Set<String> = []) {
         list.offer(Page(whole: queues), QueuePageRequest())
-        list.judge(queues, down: down)
+        list.findAffected(queues, down: down)
     }
     offer(twelve())
     #expect(list.queues.count == 10)
@@ -179,10 +179,10 @@ func chosenByHandStays() {
     let idle = twelve().map(\.id).filter { !list.queues.contains($0) }
     list.choose(list.queues + idle)
     #expect(list.queues.count == 10 && idle.allSatisfy(list.queues.contains))
-    list.judge(twelve(), down: ["a", "b", "c"])
+    list.findAffected(twelve(), down: ["a", "b", "c"])
     #expect(list.queues.count == 10 && idle.allSatisfy(list.queues.contains))
     list.choose(list.queues.filter { $0.name != "q02" })
-    list.judge(twelve(), down: ["c"])
+    list.findAffected(twelve(), down: ["c"])
     #expect(!list.queues.contains(QueueID(vhost: "/", name: "q02")))
     #expect(list.queues.first?.name == "q05")
 }
@@ -296,7 +296,7 @@ func forgottenQueues() {
         list.offer(
             Page(items: queues, page: page, pageSize: 1_000, filteredCount: 50_000, totalCount: 50_000),
             QueuePageRequest(page: page))
-        list.judge(queues, down: [])
+        list.findAffected(queues, down: [])
         #expect(list.rememberedCount <= WatchList.rememberedMax + 2_000)
     }
 }

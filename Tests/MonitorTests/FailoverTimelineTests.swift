@@ -260,16 +260,17 @@ func newClock() {
 func stillSafe() {
     #expect(
         StillSafe(Fixture.recording()).sentence
-            == "Still safe: 2 of 3 is a majority. Stopped: mail. One more down: orders.eu stops, 0 lost.")
+            == "Still safe: 2 of 3 is a majority. Stopped: mail. If one more node fails, orders.eu stops; nothing is lost."
+    )
     #expect(
         StillSafe(Fixture.recording(now: 9_000)).sentence
-            == "Still safe: 3 of 3 is a majority. One may fail and nothing replicated stops. mail lives on warren2 alone."
+            == "Still safe: 3 of 3 is a majority. If one node fails, no replicated queue stops. mail is stored only on warren2."
     )
     var recording = FailoverRecording()
     var answer = Fixture.answer()
     answer.nodes[0].state = .minority
     recording.take(answer)
-    #expect(StillSafe(recording).sentence.hasPrefix("1 of 3 is no majority"))
+    #expect(StillSafe(recording).sentence.hasPrefix("1 of 3 is not a majority"))
 }
 
 @Test("what one more failure would stop is counted of the watched queues, and says so")
@@ -283,7 +284,8 @@ func stopsOfWatched() {
     recording.take(timeline)
     #expect(
         StillSafe(recording).sentence
-            == "Still safe: 2 of 3 is a majority. One more down: q1, q2 and 1 more of the watched queues stop.")
+            == "Still safe: 2 of 3 is a majority. If one more node fails, q1, q2 and 1 more of the watched queues stop."
+    )
 }
 
 @Test(

@@ -62,7 +62,8 @@ func link() {
 }
 
 @Test(
-    "what mends takes nothing away", arguments: [Fault.node("b", .heal), .node("b", .resume), .link("a", "b", .heal)])
-func mending(fault: Fault) {
+    "what isRepair takes nothing away",
+    arguments: [Fault.node("b", .heal), .node("b", .resume), .link("a", "b", .heal)])
+func repairSentence(fault: Fault) {
     #expect(impact(fault).isHarmless)
 }

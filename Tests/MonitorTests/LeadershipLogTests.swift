@@ -19,13 +19,13 @@ private struct Watcher {
         }
     }
 
-    private func look(_ second: Double) -> LeadershipLog.Look {
-        LeadershipLog.Look(endedAt: .milliseconds(Int(second * 1_000)), after: .milliseconds(100))
+    private func look(_ second: Double) -> LeadershipLog.Poll {
+        LeadershipLog.Poll(endedAt: .milliseconds(Int(second * 1_000)), after: .milliseconds(100))
     }
 
     private mutating func record(_ second: Double) {
         recording.take(
-            log.timeline(at: .milliseconds(Int(second * 1_000)), wallClock: second, probe: nil), isLook: true)
+            log.timeline(at: .milliseconds(Int(second * 1_000)), wallClock: second, probe: nil), isPolled: true)
     }
 
     /// Looks at nodes and queues at a second. `hidesMail`: the broker says that "mail" does not exist.
@@ -215,7 +215,7 @@ func noticedElsewhere() {
 }
 
 @Test("a first look sees what is down, not when that began")
-func firstLook() {
+func firstPoll() {
     var watcher = Watcher()
     watcher.see(1, orders: "b", down: "a")
     #expect(watcher.recording.losses.isEmpty)

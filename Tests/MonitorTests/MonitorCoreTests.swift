@@ -32,7 +32,7 @@ import Testing
     }
 
     @Test("a change of order shows at once where the whole list is loaded")
-    func sortAtHand() {
+    func sortLoadedQueues() {
         var core = core(loaded: [queue("a", ready: 1), queue("b", ready: 2)], filtered: 2)
         let request = QueuePageRequest(sort: .messagesReady, descending: true)
         let actions = core.apply(.list(request), at: .zero)
@@ -107,13 +107,13 @@ import Testing
             case .leadership(let wanted):
                 asked = wanted
                 let seen = wanted.compactMap { id in queues.first { $0.id == id }.map { QueueLeadership($0) } }
-                answer = .leadership(ClusterLook(queues: seen, nodes: nodes))
+                answer = .leadership(ClusterPoll(queues: seen, nodes: nodes))
             default: continue
             }
             open += core.apply(.finished(request.id, .success(answer)), at: .zero).fetches
         }
         #expect(asked.count == 10 && asked.first?.name == "q11")
-        #expect(core.state.watched == asked && core.state.lookedAt == asked)
+        #expect(core.state.watched == asked && core.state.leadershipRequestedFor == asked)
         let report = FailoverReport(core.state.recording)
         #expect(report.queues.first?.name == "q11" && report.queues.first?.leader == nil)
         #expect(report.queues.dropFirst().allSatisfy { $0.leader == "up" })

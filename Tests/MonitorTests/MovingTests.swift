@@ -33,7 +33,7 @@ import Testing
                 info.type = "quorum"
                 info.leader = leader
                 info.members = names
-                return .leadership(ClusterLook(queues: [QueueLeadership(info)], nodes: nodes))
+                return .leadership(ClusterPoll(queues: [QueueLeadership(info)], nodes: nodes))
             case .queues: return .queues(Page(whole: []))
             default: return nil
             }

@@ -22,7 +22,7 @@ private func look(_ core: inout MonitorCore, at time: Duration) throws {
     let request = try #require(core.poller[.leadership].inFlight)
     var seen = QueueLeadership(QueueInfo(vhost: "/", name: canary.name))
     seen.leader = "a"
-    _ = core.apply(.finished(request.id, .success(.leadership(ClusterLook(queues: [seen], nodes: [])))), at: time)
+    _ = core.apply(.finished(request.id, .success(.leadership(ClusterPoll(queues: [seen], nodes: [])))), at: time)
 }
 
 @Test("the confirms of a probe are the canary queue's, bucket by bucket, and an outage is measured on them")

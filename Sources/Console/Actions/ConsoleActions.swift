@@ -11,7 +11,7 @@ extension Action {
 
     static let stopMove = Action(
         name: "stop", defaultKeys: ["S"], label: "stop",
-        description: "end the move of messages that is under way", scope: .everywhere,
+        description: "stop the running move of messages", scope: .everywhere,
         group: .change, needs: [.runningMove],
         run: { state in
             state.moving?.isStopping = true
@@ -20,13 +20,13 @@ extension Action {
 
     static let pause = Action(
         name: "pause", defaultKeys: ["z"], label: "pause",
-        description: "pause, and live again", scope: .everywhere,
+        description: "pause or resume refreshing", scope: .everywhere,
         group: .console, footerRank: 7,
         run: { state in state.leavePast() ? [] : [.pause(!state.monitor.isPaused)] })
 
     static let past = Action(
         name: "past", defaultKeys: [","], label: "earlier",
-        description: "what was shown a refresh earlier", scope: .everywhere,
+        description: "go back one refresh", scope: .everywhere,
         group: .console,
         run: { state in
             state.travel(-1)
@@ -35,7 +35,7 @@ extension Action {
 
     static let future = Action(
         name: "future", defaultKeys: ["."], label: "later",
-        description: "what was shown a refresh later", scope: .everywhere,
+        description: "go forward one refresh", scope: .everywhere,
         group: .console,
         run: { state in
             state.travel(1)
@@ -68,7 +68,7 @@ extension Action {
 
     static let actions = Action(
         name: "actions", defaultKeys: ["a", .function(9)], label: "actions",
-        description: "everything that can be done here, with its key", scope: .everywhere,
+        description: "list the actions available here", scope: .everywhere,
         group: .console, footerRank: 8,
         run: { state in
             state.dialog = .actions(ActionMenu(state))
@@ -95,7 +95,7 @@ extension Action {
 
     static let redraw = Action(
         name: "redraw", defaultKeys: [.control("l")], label: "redraw",
-        description: "draw the screen anew", scope: .everywhere,
+        description: "redraw the screen", scope: .everywhere,
         group: .console,
         run: { _ in [.redraw] })
 
@@ -116,7 +116,7 @@ extension Action {
 
     static let quit = Action(
         name: "quit", defaultKeys: ["q", .control("c"), .function(10)], label: "quit",
-        description: "quit; asks first where the broker is inside", scope: .everywhere,
+        description: "quit; asks first if the broker is embedded", scope: .everywhere,
         group: .console, footerRank: 0,
         run: { $0.leave(.quit) })
 }

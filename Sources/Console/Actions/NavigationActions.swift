@@ -12,7 +12,7 @@ extension Action {
 
     static let open = Action(
         name: "open", defaultKeys: [.enter], label: "open",
-        description: "open the selected row: all that is known of it", scope: .everywhere,
+        description: "show the details of the selected row", scope: .everywhere,
         group: .view, needsSelection: true, footerRank: 1,
         run: { $0.openSelected() })
 
@@ -24,7 +24,7 @@ extension Action {
 
     static let lastView = Action(
         name: "last-view", defaultKeys: ["-"], label: "last view",
-        description: "back to the panel before this one", scope: .everywhere,
+        description: "go to the previous panel", scope: .everywhere,
         group: .view,
         run: { state in state.lastPanel.map { state.show($0) } ?? [] })
 
@@ -42,13 +42,13 @@ extension Action {
 
     static let pageUp = Action(
         name: "page-up", defaultKeys: [.pageUp, "K"], label: "page up",
-        description: "a screen up", scope: .everywhere,
+        description: "one screen up", scope: .everywhere,
         group: .move, step: .pageUp,
         run: { $0.move(.pageUp) })
 
     static let pageDown = Action(
         name: "page-down", defaultKeys: [.pageDown, "J"], label: "page down",
-        description: "a screen down", scope: .everywhere,
+        description: "one screen down", scope: .everywhere,
         group: .move, step: .pageDown,
         run: { $0.move(.pageDown) })
 
@@ -83,8 +83,8 @@ extension Action {
         })
 
     static let nextPane = Action(
-        name: "next-pane", defaultKeys: [.tab], label: "pane",
-        description: "the next part: consumers, bindings, arguments …", scope: .details,
+        name: "next-pane", defaultKeys: [.tab], label: "section",
+        description: "next section: consumers, bindings, arguments …", scope: .details,
         group: .move,
         run: { state in
             state.turnPane(1)
@@ -92,8 +92,8 @@ extension Action {
         })
 
     static let previousPane = Action(
-        name: "previous-pane", defaultKeys: [.backTab], label: "pane back",
-        description: "the part before", scope: .details,
+        name: "previous-pane", defaultKeys: [.backTab], label: "previous section",
+        description: "previous section", scope: .details,
         group: .move,
         run: { state in
             state.turnPane(-1)
@@ -102,7 +102,7 @@ extension Action {
 
     static let filter = Action(
         name: "filter", defaultKeys: ["/", .function(4)], label: "filter",
-        description: "by a part of the name, !without, ~regex, or fields such as ready>1k", scope: .lists,
+        description: "filter by a part of the name, !without, ~regex, or fields such as ready>1k", scope: .lists,
         group: .list, footerRank: 5,
         run: { state in
             state.dialog = .filter(TextField(text: state.list.filter))
@@ -115,13 +115,13 @@ extension Action {
         group: .list, footerRank: 8,
         run: { state in
             state.list.problemsOnly.toggle()
-            state.arrive()
+            state.updateRows()
             return []
         })
 
     static let mark = Action(
         name: "mark", defaultKeys: [" "], label: "mark",
-        description: "mark the row, for purging or deleting many",
+        description: "mark the row, to purge or delete several queues",
         group: .list, needsSelection: true,
         run: { state in
             state.list.toggleMark()
@@ -149,7 +149,7 @@ extension Action {
 
     static let invertMarks = Action(
         name: "invert-marks", defaultKeys: ["~"], label: "invert marks",
-        description: "mark what is not marked",
+        description: "invert the marks",
         group: .list,
         run: { state in
             state.list.invertMarks()
@@ -179,24 +179,24 @@ extension Action {
 
     static let sortInvert = Action(
         name: "sort-invert", defaultKeys: ["I"], label: "invert",
-        description: "turn the order around", scope: .lists,
+        description: "reverse the sort order", scope: .lists,
         group: .list,
         run: { $0.invertSort() })
 
     static let allColumns = Action(
         name: "all-columns", defaultKeys: ["w"], label: "columns",
-        description: "all columns, also those for which others would have to go; → scrolls them", scope: .lists,
+        description: "show all columns; → scrolls them", scope: .lists,
         group: .list,
         run: { state in
             state.showsAllColumns.toggle()
             state.receipt = .note(
-                state.showsAllColumns ? "all columns; ←→ scroll them" : "the columns that fit, by importance")
+                state.showsAllColumns ? "all columns; ←→ scroll them" : "only the most important columns")
             return []
         })
 
     static let follow = Action(
         name: "follow", defaultKeys: ["F"], label: "follow",
-        description: "hold the row at its line, while the others move around it", scope: .lists,
+        description: "keep the selected row in place", scope: .lists,
         group: .list, needsSelection: true,
         run: { state in
             state.toggleFollowing()
@@ -205,7 +205,7 @@ extension Action {
 
     static let pickVhost = Action(
         name: "pick-vhost", defaultKeys: ["v"], label: "vhost",
-        description: "pick the vhost whose objects are listed", scope: .everywhere,
+        description: "choose a vhost", scope: .everywhere,
         group: .list,
         run: { state in
             state.dialog = .vhosts(VhostMenu(state.vhosts, current: state.pageRequest.vhost))
@@ -214,7 +214,7 @@ extension Action {
 
     static let allVhosts = Action(
         name: "all-vhosts", defaultKeys: ["0"], label: "all vhosts",
-        description: "list what is in all vhosts", scope: .everywhere,
+        description: "show all vhosts", scope: .everywhere,
         group: .list,
         run: { $0.pick(vhost: nil) })
 }

@@ -16,7 +16,7 @@ struct Need: Sendable {
     static func tag(_ tag: EndpointUser.Tag) -> Need {
         endpoint { endpoint, _ in
             guard let user = endpoint.user, !user.has(tag) else { return nil }
-            return "the user \(user.name) needs the tag \(tag.rawValue) for it"
+            return "the user \(user.name) needs the tag \(tag.rawValue)"
         }
     }
 }
@@ -31,7 +31,7 @@ extension ConsoleState {
     func refusal(ofAnyPlace action: Action) -> String? {
         if action.isDangerous, let refusal = gate.refusal(at: now) { return refusal }
         if action.isDangerous, past.shownTime != nil {
-            return "this is the past; \(keyName(of: .pause)) shows the present"
+            return "old data is shown; press \(keyName(of: .pause)) for live data"
         }
         for need in action.needs { if let reason = need.refusal(self) { return reason } }
         return action.needsSelection && targetObject == nil ? panel.noTarget : nil

@@ -26,7 +26,7 @@ public struct ConsoleRunner {
     }
 
     /// How long to wait for running changes when quitting.
-    private static let patience: Duration = .seconds(2)
+    private static let changeWait: Duration = .seconds(2)
 
     private let endpoints: [PollingClient.Endpoint]
     private let settings: ConsoleSettings
@@ -62,7 +62,7 @@ public struct ConsoleRunner {
         var session = Session(
             screen: screen, client: client, mailbox: mailbox, actionLog: options.actionLog, probe: options.probe,
             mover: options.mover)
-        return session.run(&state, patience: Self.patience)
+        return session.run(&state, changeWait: Self.changeWait)
     }
 }
 
@@ -91,13 +91,13 @@ private struct Session {
     /// Number of changes that were sent and have not ended.
     var pendingChanges = 0
 
-    mutating func run(_ state: inout ConsoleState, patience: Duration) -> ConsoleRunner.End {
+    mutating func run(_ state: inout ConsoleState, changeWait: Duration) -> ConsoleRunner.End {
         screen.draw(state.render(screen.size))
         while true {
             let timeout = max(.zero, state.nextTick - client.now)
             for event in screen.events(timeout: timeout) {
                 if let end = take(event, &state) {
-                    finish(&state, patience: patience)
+                    finish(&state, changeWait: changeWait)
                     return end
                 }
             }
@@ -153,7 +153,7 @@ private struct Session {
                 &state,
                 screen.copy(text)
                     ? .done("copied \(text)")
-                    : .trouble("this terminal has no clipboard that a program may write to"))
+                    : .trouble("this terminal does not let programs write to the clipboard"))
         case .export(let table): export(table)
         case .redraw: screen.redraw()
         case .suspend:
@@ -193,8 +193,8 @@ private struct Session {
         let context = Mutation.Context(
             endpoint: endpoint, monitor: client, probe: probe, mover: mover, report: { mailbox.post(.moving($0)) })
         guard endpoint.address == address else {
-            let reason = "another endpoint answers now"
-            mailbox.post(.performed(mutation, .failure(.notBegun("it", reason: reason))))
+            let reason = "the console has switched to another endpoint"
+            mailbox.post(.performed(mutation, .failure(.notBegun("the change", reason: reason))))
             return nil
         }
         return Task {
@@ -202,7 +202,7 @@ private struct Session {
                 try log.append(ActionRecord(mutation, endpoint: endpoint.address, time: Date()))
             } catch {
                 let reason = "it could not be logged: \(error.localizedDescription)"
-                mailbox.post(.performed(mutation, .failure(.notBegun("it", reason: reason))))
+                mailbox.post(.performed(mutation, .failure(.notBegun("the change", reason: reason))))
                 return
             }
             let result = await mutation.run(context)
@@ -212,16 +212,16 @@ private struct Session {
                 mailbox.post(.performed(mutation, result))
             } catch {
                 mailbox.post(.performed(mutation, result))
-                mailbox.post(.trouble("the end of this change is not in the action log: \(error.localizedDescription)"))
+                mailbox.post(.trouble("the result of this change could not be logged: \(error.localizedDescription)"))
             }
         }
     }
 
     /// How long to wait for a move: if messages it has sent are not confirmed, they remain in both places.
-    private static let movePatience: Duration = .seconds(10)
+    private static let moveWait: Duration = .seconds(10)
 
     /// Waits a short time for running changes, so that their results are logged.
-    private mutating func finish(_ state: inout ConsoleState, patience: Duration) {
+    private mutating func finish(_ state: inout ConsoleState, changeWait: Duration) {
         if let canary = state.end() {
             // Stopping the probe deletes its queue.
             pendingChanges += 1
@@ -232,7 +232,7 @@ private struct Session {
             }
         }
         move?.cancel()
-        let deadline = client.now + (state.moving == nil ? patience : Self.movePatience)
+        let deadline = client.now + (state.moving == nil ? changeWait : Self.moveWait)
         while pendingChanges > 0, client.now < deadline {
             screen.draw(state.render(screen.size))
             _ = screen.events(timeout: deadline - client.now)

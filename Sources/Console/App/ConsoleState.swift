@@ -32,9 +32,9 @@ public struct ConsoleState: Sendable {
     /// answer.
     var announcedLoss: Double?
     /// The receipt that announced it.
-    var lossLine: Receipt?
+    var lossReceipt: Receipt?
     /// The nodes into which this console injected faults.
-    var hurtHere: Set<String> = []
+    var faultedNodes: Set<String> = []
     /// What is polled for the open dialog.
     var dialogResources: Set<Resource.Kind> = []
     var dialog: Dialog?
@@ -62,15 +62,15 @@ public struct ConsoleState: Sendable {
     /// Whether tables keep all their columns and are scrolled sideways.
     var showsAllColumns = false
     /// The selected item of those that need attention, on the overview.
-    var lookedAt: ObjectRef?
+    var attentionSelection: ObjectRef?
     /// Earlier states of the monitor, to look back.
     var past = Past()
     /// The object whose details were last requested.
-    var detailOpened: DetailTarget?
+    var requestedDetail: DetailTarget?
     /// When the selection last moved; the detail is requested once the selection rests.
     var selectedAt: Duration = .zero
     /// The queue whose detail was last requested.
-    var detailAsked: QueueID?
+    var requestedQueue: QueueID?
     private var lastTicket = 0
 
     /// Creates the state of a console before the first answer.
@@ -83,7 +83,7 @@ public struct ConsoleState: Sendable {
         theme = settings.themes.themes[0]
         pageRequest = settings.queues
         now = monitor.time
-        for panel in Panel.all { self[panel].arrive(monitor, preview: nil, frozen: false) }
+        for panel in Panel.all { self[panel].update(monitor, preview: nil, frozen: false) }
         tour = settings.hasTour ? .queues : nil
         receipt =
             (settings.problems + settings.themes.problems).first.map { Receipt(outcome: .failed, text: "\($0)") }

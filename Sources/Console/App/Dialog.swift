@@ -31,7 +31,7 @@ enum Dialog: Sendable {
 
     /// For this long after it has appeared, a dialog cannot be confirmed: the user has not read it yet, and the key
     /// that opened it may still repeat. Keys that type, choose or move work at once.
-    static let unseenTime: Duration = .milliseconds(300)
+    static let confirmDelay: Duration = .milliseconds(300)
 
     /// What the monitor must poll while it is open.
     var resources: Set<Resource.Kind> {
@@ -105,7 +105,7 @@ struct LeaveQuestion: Sendable {
         switch key {
         case .escape, .control("c"): return .cancelled
         case .tab, .backTab, .left, .right: focusesLeave.toggle()
-        case _ where now - openedAt < Dialog.unseenTime: return .stays
+        case _ where now - openedAt < Dialog.confirmDelay: return .stays
         case .enter: return focusesLeave ? .confirmed : .cancelled
         case "y" where isHarmless: return .confirmed
         case "n" where isHarmless: return .cancelled

@@ -8,7 +8,7 @@ enum Tour: Int, CaseIterable, Sendable {
 
     /// The steps that are possible on this endpoint: a broker of one node cannot lose one.
     static func steps(_ state: ConsoleState) -> [Tour] {
-        allCases.filter { ($0 != .crash && $0 != .restart) || state.hasClusterToHurt }
+        allCases.filter { ($0 != .crash && $0 != .restart) || state.canCrashNode }
     }
 
     /// The place to which the step leads.
@@ -31,13 +31,13 @@ enum Tour: Int, CaseIterable, Sendable {
         if self == .crash, case .fault(let menu)? = state.dialog { return "press c to crash \(menu.node.name)" }
         return switch self {
         case .queues: "press \(key(.show(.queues))) to see every queue"
-        case .stuck: "payments is stuck: choose it with \(key(.down)), press \(key(.open))"
-        case .exchanges: "press \(key(.show(.exchanges))): audit reaches no queue, orders two"
-        case .clients: "press \(key(.show(.channels))): which publishers ask for confirms"
+        case .stuck: "payments is stuck: select it with \(key(.down)), press \(key(.open))"
+        case .exchanges: "press \(key(.show(.exchanges))): audit routes to no queue, orders to two"
+        case .clients: "press \(key(.show(.channels))) to see which publishers use confirms"
         case .crash where state.place.offers(.faultMenu): "choose a node and press \(key(.faultMenu)) to crash it"
-        case .crash: "press \(key(.show(.nodes))) for the nodes: one of them will crash"
+        case .crash: "press \(key(.show(.nodes))) to see the nodes; then crash one"
         case .restart: "press \(key(.restartNode)) to restart \(state.deadNode ?? "the node") and watch it catch up"
-        case .done: "that was it: \(key(.help)) lists every key, \(key(.quit)) leaves"
+        case .done: "done. \(key(.help)) lists every key, \(key(.quit)) quits"
         }
     }
 
@@ -66,7 +66,7 @@ enum Tour: Int, CaseIterable, Sendable {
 
 extension ConsoleState {
     /// Whether the cluster can lose a node.
-    fileprivate var hasClusterToHurt: Bool {
+    fileprivate var canCrashNode: Bool {
         monitor.injectsFaults && monitor.clusterNodes.count > 1
     }
 

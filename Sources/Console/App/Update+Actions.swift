@@ -39,7 +39,7 @@ extension ConsoleState {
         self.panel = panel
         cameFrom = []
         // Show what arrived while another panel was open.
-        arrive()
+        updateRows()
         return [.show(panel.resources)] + (wantedQueues == before ? [] : [.list(wantedQueues)])
     }
 
@@ -56,9 +56,9 @@ extension ConsoleState {
     /// Holds the selected row at its line, or lets it move with the others.
     mutating func toggleFollowing() {
         list.keepSelection()
-        list.window.holdsLine.toggle()
+        list.window.keepsRowInPlace.toggle()
         receipt = .note(
-            list.window.holdsLine ? "the selected row keeps its line" : "the selected row moves with the others")
+            list.window.keepsRowInPlace ? "the selected row stays in place" : "the selected row moves with the others")
     }
 
     /// The vhosts that are known.
@@ -78,7 +78,7 @@ extension ConsoleState {
         for panel in Panel.all where panel.isPerVhost { self[panel].opened = nil }
         cameFrom = []
         monitor.forgetLists()
-        arrive()
+        updateRows()
         if receipt?.outcome == .failed { receipt = nil }
         return [.list(wantedQueues)]
     }
@@ -92,7 +92,7 @@ extension ConsoleState {
 
     mutating func nextInterval() -> Effect {
         let next = Self.intervals.first { $0 > monitor.interval } ?? Self.intervals[0]
-        receipt = .note("refresh every \(Figures.age(next)), lists of a remote broker at most every 5 s")
+        receipt = .note("refresh every \(Figures.age(next)); remote lists at most every 5 s")
         return .setInterval(next)
     }
 
@@ -112,11 +112,11 @@ extension ConsoleState {
         let messages = monitor.overview.value?.queueTotals.messages?.value ?? 0
         guard connections > 0 || messages > 0 else {
             return monitor.isPaused || monitor.overview.isStale
-                ? "The broker runs in this process; the figures are old, clients may be connected." : nil
+                ? "The broker runs in this process; the data is old, so clients may be connected." : nil
         }
         let clients = connections == 1 ? "1 connection is" : "\(Figures.exact(connections)) connections are"
         let held = messages == 1 ? "1 message is" : "\(Figures.exact(messages)) messages are"
-        return "The broker runs in this process: \(clients) open and \(held) in it."
+        return "The broker runs in this process: \(clients) open and \(held) queued."
     }
 
     /// Leaves a remote broker at once. A broker in this process ends or stops with the console, so the user is asked

@@ -43,7 +43,7 @@ extension ConsoleState {
     /// Applies a filter to the open list.
     mutating func setFilter(_ text: String) -> [Effect] {
         list.filter = text.allSatisfy(\.isWhitespace) ? "" : text
-        arrive()
+        updateRows()
         return panel.listing?.arranger.filterChanged(&self) ?? []
     }
 }

@@ -19,7 +19,7 @@ extension ConsoleState {
         }
         let stop = hasWaitingBulk ? "; \(keyName(of: .back)) stops it" : ""
         receipt = .note(
-            "\(question.button.lowercased()): not now, \(run.verb) is at \(run.done) of \(run.total)\(stop)")
+            "\(question.button.lowercased()): wait, \(run.verb) is still at \(run.done) of \(run.total)\(stop)")
     }
 
     /// Asks before the last change that can be undone is undone.
@@ -51,8 +51,8 @@ extension ConsoleState {
             }
             guard !bulk.isOutdated(at: now) else {
                 receipt = .note(
-                    "\(bulk.button.lowercased()): nothing was sent, the figures were over a minute old; "
-                        + "ask again with new ones")
+                    "\(bulk.button.lowercased()): nothing was sent: the counts were over a minute old. "
+                        + "Try again.")
                 return [.refresh]
             }
             list.clearMarks()
@@ -88,6 +88,6 @@ extension ConsoleState {
     mutating func stopBulk(afterPause pause: Duration) {
         // An undo destroys nothing, and a queue without its bindings would get no messages: let it finish.
         guard pause > BlastRadius.longestAge, hasWaitingBulk, bulkRun?.undo == nil else { return }
-        stopBulk(because: "this console stood still for \(Figures.age(pause))")
+        stopBulk(because: "the console was suspended for \(Figures.age(pause))")
     }
 }

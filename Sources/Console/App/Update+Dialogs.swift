@@ -7,7 +7,7 @@ extension ConsoleState {
         if isSecondInterrupt(key) { return [.quit] }
         let action = settings.keys.action(for: key, in: place)
         guard !isTooSmall else {
-            // The user sees nothing, so only leaving and redrawing are possible.
+            // The screen shows no panel, so only quit, suspend and redraw work.
             if action == .quit, lossOnQuit == nil { return [.quit] }
             guard let action, action == .suspend || action == .redraw else { return [] }
             return perform(action)
@@ -48,7 +48,7 @@ extension ConsoleState {
     /// Closes the dialog and lets the rows move again.
     mutating func closeDialog() {
         dialog = nil
-        arrive()
+        updateRows()
     }
 
     private mutating func pressInHelp(_ key: Key, top: Int) {
@@ -137,7 +137,7 @@ extension ConsoleState {
             // The action is about the row that the user sees selected, so the rows move only afterwards.
             dialog = nil
             let effects = menu.actions.indices.contains(menu.cursor) ? perform(menu.actions[menu.cursor]) : []
-            arrive()
+            updateRows()
             return effects
         case .escape, "q", .control("c"):
             closeDialog()
@@ -194,7 +194,7 @@ extension ConsoleState {
         default:
             field.handle(key)
             dialog = .filter(field)
-            arrive()
+            updateRows()
         }
         return []
     }

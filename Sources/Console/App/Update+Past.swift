@@ -15,8 +15,8 @@ extension ConsoleState {
             // This state was requested before the vhost was changed: its lists belong to the old one.
             if state.wantedQueues.vhost != pageRequest.vhost { monitor.forgetLists() }
         }
-        if state.endpoint != endpoint { leaveChange(of: endpoint, for: state.endpoint) }
-        arrive()
+        if state.endpoint != endpoint { cancelDialog(of: endpoint, for: state.endpoint) }
+        updateRows()
     }
 
     /// Shows the state of an earlier or later refresh.
@@ -25,11 +25,11 @@ extension ConsoleState {
             monitor = state
             receipt =
                 past.shownTime == nil
-                ? .note("this is now again")
-                : .note("\(keyName(of: .past)) earlier, \(keyName(of: .future)) later, \(keyName(of: .pause)) now")
-            arrive()
+                ? .note("Live again")
+                : .note("\(keyName(of: .past)) earlier, \(keyName(of: .future)) later, \(keyName(of: .pause)) live")
+            updateRows()
         } else {
-            receipt = .note(step < 0 ? "nothing older is kept" : "this is now")
+            receipt = .note(step < 0 ? "No older data" : "Already live")
         }
     }
 
@@ -37,8 +37,8 @@ extension ConsoleState {
     mutating func leavePast() -> Bool {
         guard past.shownTime != nil else { return false }
         if let state = past.leave() { monitor = state }
-        receipt = .note("this is now again")
-        arrive()
+        receipt = .note("Live again")
+        updateRows()
         return true
     }
 

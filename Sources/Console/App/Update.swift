@@ -48,21 +48,21 @@ extension ConsoleState {
     }
 
     /// Closes a dialog for a change after the endpoint has changed: the change was meant for the old one.
-    mutating func leaveChange(of endpoint: String, for other: String) {
+    mutating func cancelDialog(of endpoint: String, for other: String) {
         switch dialog {
         case .confirm, .form, .bulk, .fault:
             closeDialog()
             receipt = Receipt(
-                outcome: .failed, text: "Nothing was sent: another node answers now, \(other).")
+                outcome: .failed, text: "Nothing was sent: the console has switched to \(other).")
         default: break
         }
     }
 
     /// Brings the rows up to date with the monitor.
-    mutating func arrive() {
+    mutating func updateRows() {
         var typed: String?
         if case .filter(let field) = dialog { typed = field.text }
-        list.arrive(monitor, preview: typed, frozen: dialog?.freezesRows == true)
+        list.update(monitor, preview: typed, frozen: dialog?.freezesRows == true)
         for panel in Panel.all { panel.afterAnswer(&self) }
         if let ref = list.opened, let detail = panel.detail(ref, self) { list.detail.settle(detail.lines) }
     }
@@ -72,8 +72,8 @@ extension ConsoleState {
         if dialog == nil, !unseenMessages.isEmpty { dialog = .messages(unseenMessages.removeFirst()) }
         var effects = followDialog()
         list.settleWindow(height: ListLayout(size).rowCount)
-        if wantedDetail != detailOpened {
-            detailOpened = wantedDetail
+        if wantedDetail != requestedDetail {
+            requestedDetail = wantedDetail
             effects.append(.open(wantedDetail))
         }
         for panel in Panel.all { effects += panel.afterEvent(&self) }
@@ -142,7 +142,7 @@ extension ConsoleState {
         case .filter(var field):
             field.insert(line)
             dialog = .filter(field)
-            arrive()
+            updateRows()
         case .command(var prompt):
             prompt.paste(line)
             dialog = .command(prompt)
@@ -153,7 +153,7 @@ extension ConsoleState {
             form.paste(line)
             dialog = .form(form)
         case .help, .sort, .leave, .vhosts, .messages, .bulk, .actions, .fault: break
-        case nil: receipt = .note("pasted text is not taken for keys; / filters, : takes a command")
+        case nil: receipt = .note("Paste ignored. Press / to filter or : for a command first.")
         }
     }
 }

@@ -59,10 +59,10 @@ enum DialogView {
         }
         let focus = confirmation.focus
         if confirmation.stops.contains(.name) {
-            let reason = confirmation.doubt == .much ? "So many messages" : "The broker gives no figure yet"
-            lines += [.empty, .text("\(reason): type the queue's name to go on.", .warning)]
+            let reason = confirmation.typingReason == .manyMessages ? "Many messages" : "No message count yet"
+            lines += [.empty, .text("\(reason): type the queue's name to confirm.", .warning)]
             lines.append(.field("name", confirmation.typedName, isFocused: focus == .name))
-            if confirmation.refusedPaste { lines.append(.text("Pasted text does not count.", .warning)) }
+            if confirmation.refusedPaste { lines.append(.text("Type the name; pasting is disabled.", .warning)) }
         }
         if !confirmation.options.isEmpty { lines.append(.empty) }
         for (index, option) in confirmation.options.enumerated() {
@@ -113,8 +113,8 @@ enum DialogView {
     private static func lines(_ bulk: BulkDialog, at now: Duration, width: Int) -> [Line] {
         var lines: [Line] = bulk.sentences(at: now).flatMap { TextWidth.wrap($0, width, limit: 3) }
             .map { .text($0, .text) }
-        if let doubt = bulk.doubt {
-            let text = "\(doubt): type \(bulk.mutations.count), the number of queues, to go on."
+        if let typingReason = bulk.typingReason {
+            let text = "\(typingReason): type \(bulk.mutations.count), the number of queues, to confirm."
             lines.append(.empty)
             lines += TextWidth.wrap(text, width, limit: 3).map { .text($0, .warning) }
             lines.append(.field("number", bulk.field, isFocused: bulk.focus == .field))
@@ -168,7 +168,7 @@ enum DialogView {
 
     private static func lines(_ question: LeaveQuestion, _ state: ConsoleState, width: Int) -> [Line] {
         let loss = state.lossOnQuit
-        let text = loss ?? "The broker in this process ends with it."
+        let text = loss ?? "This also stops the embedded broker."
         var lines: [Line] = TextWidth.wrap(text, width, limit: 4).map { .text($0, loss == nil ? .text : .warning) }
         lines.append(.empty)
         let verb = question.way == .quit ? "Quit" : "Suspend"

@@ -50,13 +50,13 @@ extension Dialog {
         case .form: return items([("esc", "cancel"), ("tab", "next"), ("space", "change"), ("enter", "done")])
         case .bulk: return items([("esc", "cancel"), ("tab", "next"), ("enter", "choose")])
         case .messages: return items([("esc", "close"), ("↑↓", "scroll"), ("e", "edit and publish again")])
-        case .fault: return items([("↑↓", "choose"), ("←→", "node"), ("enter", "do it"), ("esc", "cancel")])
-        case .actions: return items([("↑↓", "choose"), ("enter", "do it"), ("esc", "cancel")])
-        case .vhosts: return items([("↑↓", "choose"), ("enter", "list it"), ("esc", "cancel")])
+        case .fault: return items([("↑↓", "choose"), ("←→", "node"), ("enter", "run"), ("esc", "cancel")])
+        case .actions: return items([("↑↓", "choose"), ("enter", "run"), ("esc", "cancel")])
+        case .vhosts: return items([("↑↓", "choose"), ("enter", "show"), ("esc", "cancel")])
         case .leave: return items([("esc", "stay"), ("tab", "next"), ("enter", "choose"), ("^c", "quit")])
         case .filter:
             return items([
-                ("enter", "ask the broker"), ("esc", "cancel"), ("!text", "not"), ("~regex", "match"),
+                ("enter", "apply"), ("esc", "cancel"), ("!text", "not"), ("~regex", "match"),
                 ("ready>1k", "field"),
             ])
         case .command: return items([("enter", "run"), ("esc", "cancel")])

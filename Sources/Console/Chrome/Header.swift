@@ -97,14 +97,14 @@ extension ConsoleState {
 
     /// The problem of the endpoint or of the panel's data, as text; `nil` if there is none.
     var problem: String? {
-        let age = dataAge.age.map { " The figures are \(Figures.age($0)) old." } ?? ""
+        let age = dataAge.age.map { " The data is \(Figures.age($0)) old." } ?? ""
         switch monitor.status {
         case .unreachable(let error): return error.message + ". Trying again." + age
         case .refused(let error): return error.message + "."
         case .connecting: return dataAge.age == nil ? nil : "Connecting." + age
         case .live, .stale:
             guard let error = freshness.error else {
-                return dataAge.isStale ? "No answer since the figures below." + age : nil
+                return dataAge.isStale ? "The broker has stopped answering." + age : nil
             }
             return error.message + "." + age
         }

@@ -27,7 +27,7 @@ struct TimeChart {
         let width = (area.columns - gap * (charts.count - 1)) / max(1, charts.count)
         for (place, chart) in charts.enumerated() {
             let column = area.column + place * (width + gap)
-            // The last one takes what the division leaves.
+            // The last chart gets the remaining columns.
             let columns = place == charts.count - 1 ? area.endColumn - column : width
             chart.draw(state, in: Rect(column: column, row: area.row, columns: columns, rows: area.rows), &canvas)
         }

@@ -45,7 +45,7 @@ extension Command {
             if let action { return .action(action) }
             throw CommandError(":\(entry.name) needs \(entry.argument?.words ?? "more").")
         }
-        guard let expected = entry.argument else { throw CommandError(":\(entry.name) takes nothing behind it.") }
+        guard let expected = entry.argument else { throw CommandError(":\(entry.name) takes no argument.") }
         if case .object = expected, let action { return .on(action, name: argument) }
         if let command = Command(entry.name, argument) { return command }
         throw CommandError(":\(entry.name) takes \(expected.words), not \(argument).")

@@ -38,12 +38,12 @@ enum CommandTable {
 
     /// The commands that are no actions, or whose argument is not an object.
     static let withArgument = [
-        Entry(name: "fault", argument: .fault, meaning: "hurt a node or a link on purpose, or mend it"),
-        Entry(name: "refresh", argument: .seconds, meaning: "refresh now, or every so many seconds"),
+        Entry(name: "fault", argument: .fault, meaning: "inject a fault into a node or a link, or repair it"),
+        Entry(name: "refresh", argument: .seconds, meaning: "refresh now, or set the interval in seconds"),
         Entry(name: "theme", argument: .theme, meaning: "the next theme, or the one named"),
-        Entry(name: "tour", argument: .onOff, meaning: "show the guided tour or put it away"),
-        Entry(name: "unlock", argument: .endpoint, meaning: "allow changes of this endpoint for a while"),
-        Entry(name: "vhost", argument: .vhost, meaning: "list only what is in this vhost"),
+        Entry(name: "tour", argument: .onOff, meaning: "show or hide the guided tour"),
+        Entry(name: "unlock", argument: .endpoint, meaning: "allow changes on this endpoint for 15 minutes"),
+        Entry(name: "vhost", argument: .vhost, meaning: "show only this vhost"),
     ]
 
     /// Short names.

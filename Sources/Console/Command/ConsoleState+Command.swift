@@ -24,7 +24,7 @@ extension ConsoleState {
             // The command may be about the row that the user sees selected, so the rows move only afterwards.
             dialog = nil
             let effects = run(line)
-            arrive()
+            updateRows()
             return effects
         }
     }
@@ -51,7 +51,7 @@ extension ConsoleState {
             if let known = monitor.vhosts.value, !known.contains(where: { $0.name == name }) {
                 let key = keyName(of: .pickVhost)
                 receipt = Receipt(
-                    outcome: .failed, text: "no vhost '\(name)' that this user may see; \(key) lists them")
+                    outcome: .failed, text: "Unknown vhost '\(name)', or hidden from this user. \(key) lists all.")
                 // The vhost may be new: refresh, so that the next attempt finds it.
                 return [.refresh]
             }
@@ -59,11 +59,11 @@ extension ConsoleState {
         case .theme(let name):
             guard let found = settings.themes.themes.first(where: { $0.name == name }) else {
                 let names = settings.themes.themes.map(\.name).joined(separator: ", ")
-                return refuse("There is no theme \(name). There are \(names).")
+                return refuse("Unknown theme \(name). Choose from \(names).")
             }
             theme = found
         case .interval(let interval):
-            receipt = .note("refresh every \(Figures.age(interval)), lists of a remote broker at most every 5 s")
+            receipt = .note("refresh every \(Figures.age(interval)); remote lists at most every 5 s")
             return [.setInterval(interval)]
         case .unlock(let name): unlock(name)
         case .fault(let fault):
@@ -80,19 +80,19 @@ extension ConsoleState {
         if place.offers(action) { return perform(action) }
         // In another panel, ":delete" means the delete action of that panel, such as `delete-exchange`.
         if let here = place.actions.first(where: { $0.name.hasPrefix(action.name + "-") }) { return perform(here) }
-        let name = action.namedIn.isEmpty ? "" : ", or with a name behind it"
+        let name = action.namedIn.isEmpty ? "" : ", or with a name after it"
         return refuse(":\(action.name) works in \(action.places.map(\.title).joined(separator: ", "))\(name).")
     }
 
     private mutating func unlock(_ name: String) {
         if gate.isReadOnly {
-            receipt = .note("a console that is read-only cannot be unlocked")
+            receipt = .note("a read-only console cannot be unlocked")
         } else if !gate.lock.isClosed(at: now), gate.lock.openFor(at: now) == nil {
             receipt = .note("this endpoint is not locked")
         } else if gate.lock.unlock(name, at: now) {
             receipt = .note("\(name) is unlocked for \(Figures.age(Lock.openTime))")
         } else {
-            receipt = Receipt(outcome: .failed, text: "this endpoint is not '\(name)' but '\(gate.lock.name)'")
+            receipt = Receipt(outcome: .failed, text: "Wrong name '\(name)'. This endpoint is '\(gate.lock.name)'.")
         }
     }
 }

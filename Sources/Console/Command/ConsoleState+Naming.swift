@@ -13,7 +13,7 @@ extension ConsoleState {
         guard let target = found.first else {
             let nouns = action.namedIn.compactMap(\.noun).joined(separator: " or ")
             // The object may be new: refresh, so that the next attempt finds it.
-            return refuse("There is no \(nouns) \(name). Tab lists the names.") + [.refresh]
+            return refuse("Unknown \(nouns) \(name). Tab lists all.") + [.refresh]
         }
         // A policy and an operator policy may have the same identity. The policy comes first, and commands change it.
         if listed.contains(found), found.contains(where: { $0.id != target.id }) {

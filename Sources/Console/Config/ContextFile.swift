@@ -76,7 +76,8 @@ public struct ContextFile: Sendable {
         let names = contexts.map(\.name).joined(separator: ", ")
         throw FileError(
             file: file,
-            reason: "there is no context '\(name)'" + (names.isEmpty ? " nor any other" : "; there are \(names)"))
+            reason: "there is no context '\(name)'"
+                + (names.isEmpty ? "; the file has no contexts" : "; there are \(names)"))
     }
 }
 
@@ -144,7 +145,7 @@ private struct ContextReader {
     private func check(_ text: String, _ node: Node, _ field: String, schemes: [String]) throws(FileError) {
         let parts = URLComponents(string: text)
         guard let parts, schemes.contains(parts.scheme?.lowercased() ?? ""), parts.host?.isEmpty == false else {
-            throw yaml.error(node, "\(path).\(field)", "this is no \(schemes.joined(separator: " or ")) address")
+            throw yaml.error(node, "\(path).\(field)", "this is not an \(schemes.joined(separator: " or ")) address")
         }
         // The address is shown and logged, and others may read the file: it must not contain a password.
         guard parts.user == nil, parts.password == nil else {

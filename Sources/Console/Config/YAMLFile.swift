@@ -90,7 +90,7 @@ struct YAMLFile {
     /// Whether a field is set; false if it is left out.
     func flag(_ node: Node?, at path: String) throws(FileError) -> Bool {
         guard let node else { return false }
-        guard let value = node.bool else { throw error(node, path, "this is true or false") }
+        guard let value = node.bool else { throw error(node, path, "use true or false") }
         return value
     }
 
@@ -106,7 +106,7 @@ struct YAMLFile {
             FileError(file: file, line: mark.line, reason: "not YAML: \(problem)")
         case .duplicatedKeysInMapping(let duplicates, let context):
             FileError(
-                file: file, line: context.mark.line, field: duplicates.first, reason: "this field stands here twice")
+                file: file, line: context.mark.line, field: duplicates.first, reason: "this field appears twice")
         default:
             FileError(file: file, reason: "not YAML: \(error)")
         }

@@ -52,7 +52,7 @@ struct Filter<Item: Filterable>: Hashable, Sendable {
     /// The lines of the help about filters for such items: the forms, then every field with its meaning.
     static var help: [(form: String, meaning: String)] {
         let forms = [
-            ("text  !text", "names that contain it; that do not"),
+            ("text  !text", "the name contains the text; does not contain it"),
             ("~regex", "names that match: . [] () | * + ? {n,m} ^ $ \\d \\w \\s"),
             ("field>1000", "= != < <= > >=; numbers with k, M, G; terms joined by spaces"),
         ]

@@ -1,6 +1,6 @@
 /// Reads the terms of a filter.
 struct FilterParser {
-    /// The fields there are, in the order of their table.
+    /// The known fields, in the order of their table.
     let fields: [(name: String, kind: FilterKind)]
 
     /// A character with its column. A quoted character has no special meaning.
@@ -106,7 +106,7 @@ struct FilterParser {
         let letters = word[operatorEnd...]
         guard let value = FilterValue(string(letters), kind: kind) else {
             let column = letters.first?.column ?? word[operatorEnd - 1].column + 1
-            let problem = letters.isEmpty ? "no value" : "'\(string(letters))' is none"
+            let problem = letters.isEmpty ? "no value" : "'\(string(letters))' is invalid"
             throw FilterError(column: column, problem: problem, expected: kind.expected)
         }
         return .field(place, comparison, value)

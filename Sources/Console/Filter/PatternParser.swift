@@ -50,9 +50,9 @@ struct PatternParser {
                 offset: Pattern.longestText, problem: "the expression is too long",
                 expected: "at most \(Pattern.longestText) characters")
         }
-        if letters.isEmpty { throw problem("nothing to look for", expected: "an expression behind ~") }
+        if letters.isEmpty { throw problem("nothing to look for", expected: "an expression after ~") }
         let tree = try choice()
-        if place < letters.count { throw problem("')' closes nothing", expected: "\\) for the sign itself") }
+        if place < letters.count { throw problem("unmatched ')'", expected: "\\) for the character itself") }
         return tree
     }
 
@@ -100,7 +100,7 @@ struct PatternParser {
     /// `{n}`, `{n,}` or `{n,m}`, up to before its closing brace.
     private mutating func counts() throws(Pattern.Problem) -> (least: Int, most: Int?) {
         let start = place
-        let expected = "{n}, {n,} or {n,m} with n ≤ m ≤ \(Pattern.mostSteps), or \\{ for the sign itself"
+        let expected = "{n}, {n,} or {n,m} with n ≤ m ≤ \(Pattern.mostSteps), or \\{ for the character itself"
         guard let end = letters[start...].firstIndex(of: "}") else {
             throw problem("the brace is not closed", expected: expected)
         }
@@ -110,11 +110,11 @@ struct PatternParser {
         }
         let isOpen = parts.count == 2 && parts[1].isEmpty
         guard let first = numbers.first, let least = first, parts.count <= 2 else {
-            throw problem("no count", expected: expected)
+            throw problem("invalid count", expected: expected)
         }
         let most = parts.count == 1 ? least : numbers[1]
         guard isOpen || most != nil, least <= Pattern.mostSteps, most.map({ $0 >= least }) ?? true else {
-            throw problem("no count", expected: expected)
+            throw problem("invalid count", expected: expected)
         }
         place = end
         return (least, isOpen ? nil : most)
@@ -143,11 +143,11 @@ struct PatternParser {
         let start = place
         place += 1
         if take("?"), !take(":") {
-            throw problem("only (?: ) is known of the groups with (?", expected: "( or (?:")
+            throw problem("unsupported group (?", expected: "( or (?:")
         }
         depth += 1
         guard depth <= Pattern.deepestNesting else {
-            throw problem("groups stand too deep in each other", expected: "at most \(Pattern.deepestNesting)")
+            throw problem("groups are nested too deeply", expected: "at most \(Pattern.deepestNesting)")
         }
         let tree = try choice()
         depth -= 1
@@ -159,7 +159,7 @@ struct PatternParser {
 
     private mutating func escape() throws(Pattern.Problem) -> LetterSet {
         place += 1
-        guard let letter = next else { throw problem("nothing behind \\", expected: "the sign that is meant") }
+        guard let letter = next else { throw problem("nothing after \\", expected: "the character to escape") }
         if let set = LetterSet(escape: letter) {
             place += 1
             return set
@@ -167,7 +167,7 @@ struct PatternParser {
         guard let scalar = letter.unicodeScalars.first, letter.unicodeScalars.count == 1, !letter.isLetter,
             !letter.isNumber
         else {
-            throw problem("\\\(letter) is not known", expected: "\\d, \\w, \\s, or \\ before a sign")
+            throw problem("\\\(letter) is not known", expected: "\\d, \\w, \\s, or \\ before a symbol")
         }
         place += 1
         return LetterSet(scalar)
@@ -206,12 +206,12 @@ struct PatternParser {
             return (set, isSingle ? 1 : 2, first.lowerBound)
         }
         guard let scalar = letter.unicodeScalars.first, letter.unicodeScalars.count == 1 else {
-            throw problem("a letter of several parts", expected: "single letters in [ ]")
+            throw problem("a combined character", expected: "single letters in [ ]")
         }
         // In other dialects, these characters have a special meaning inside a set.
         let isDoubled = "&-~".contains(letter) && place + 1 < letters.count && letters[place + 1] == letter
         if letter == "[" || isDoubled {
-            throw problem("'\(letter)' means other things in a set elsewhere", expected: "\\\(letter)")
+            throw problem("'\(letter)' is ambiguous inside [ ]", expected: "\\\(letter)")
         }
         place += 1
         return (LetterSet(scalar), 1, scalar.value)

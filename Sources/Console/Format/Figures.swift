@@ -1,4 +1,4 @@
-/// Numbers as they stand in a table: at most five cells wide, so that a column of them lines up and fits.
+/// Numbers for a table: at most five cells wide, so that a column of them lines up and fits.
 ///
 /// `nil` means the broker does not provide the figure and is shown as "–"; 0 is a measurement.
 enum Figures {
@@ -10,8 +10,8 @@ enum Figures {
         (1_000_000_000, "G"), (1_000_000, "M"), (1_000, "k"),
     ]
 
-    /// A count: exact below 10,000, else three digits and a unit ("28.4k"), always rounded down so that it never
-    /// claims more than there is.
+    /// A count: exact below 10,000, else three digits and a unit ("28.4k"), always rounded down so that it is
+    /// never too high.
     static func count(_ value: Int?) -> String {
         guard let value else { return notProvided }
         guard value >= 10_000 else { return value <= -10_000 ? "-9999" : String(value) }

@@ -66,7 +66,7 @@ public struct ActionRecord: Codable, Hashable, Sendable {
         var end = self
         end.time = Self.text(of: time)
         end.outcome = .unknown
-        end.error = "its process ended before it was over"
+        end.error = "the console ended before the change finished"
         return end
     }
 

@@ -22,6 +22,6 @@ public struct BlastRadius: Sendable {
     func sentences(at now: Duration) -> [String] {
         let age = "\(Figures.age(max(.zero, now - readAt))) old"
         guard statisticsInterval > .zero else { return describe(age) }
-        return describe("\(age), the broker counts every \(Figures.age(statisticsInterval))")
+        return describe("\(age), statistics update every \(Figures.age(statisticsInterval))")
     }
 }

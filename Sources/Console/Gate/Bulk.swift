@@ -15,13 +15,13 @@ struct BulkDialog: Sendable {
     /// The undo that these changes carry out; nil if they are no undo.
     let undo: Undo?
     /// Why the number of queues must be typed; nil if a key is enough.
-    let doubt: String?
+    let typingReason: String?
     let openedAt: Duration
     private(set) var focus = Focus.cancel
     private(set) var field = TextField()
 
     init(
-        _ title: String, button: String, mutations: [Mutation], undo: Undo? = nil, doubt: String? = nil,
+        _ title: String, button: String, mutations: [Mutation], undo: Undo? = nil, typingReason: String? = nil,
         listedAt: Duration? = nil,
         at now: Duration, words: @escaping @Sendable (_ age: String) -> [String]
     ) {
@@ -31,11 +31,11 @@ struct BulkDialog: Sendable {
         self.button = button
         self.mutations = mutations
         self.undo = undo
-        self.doubt = doubt
+        self.typingReason = typingReason
         openedAt = now
     }
 
-    var canConfirm: Bool { doubt == nil || field.text == "\(mutations.count)" }
+    var canConfirm: Bool { typingReason == nil || field.text == "\(mutations.count)" }
 
     /// What the changes do, in whole sentences.
     func sentences(at now: Duration) -> [String] { words(Figures.age(age(at: now))) }
@@ -46,13 +46,13 @@ struct BulkDialog: Sendable {
     /// Whether the figures are too old to decide by.
     func isOutdated(at now: Duration) -> Bool { age(at: now).map { $0 > BlastRadius.longestAge } ?? false }
 
-    private var stops: [Focus] { doubt == nil ? [.cancel, .confirm] : [.cancel, .field, .confirm] }
+    private var stops: [Focus] { typingReason == nil ? [.cancel, .confirm] : [.cancel, .field, .confirm] }
 
     /// Handles a key.
     mutating func press(_ key: Key, at now: Duration) -> ConfirmDialog.Outcome {
         switch (key, focus) {
         case (.escape, _), (.control("c"), _): return .cancelled
-        case (.enter, _) where now - openedAt < Dialog.unseenTime: return .stays
+        case (.enter, _) where now - openedAt < Dialog.confirmDelay: return .stays
         case (.enter, .cancel): return .cancelled
         case (.tab, _), (.down, _), (.right, .cancel): move(1)
         case (.backTab, _), (.up, _), (.left, .confirm): move(-1)
@@ -126,7 +126,7 @@ struct BulkRun: Sendable {
 
     /// The progress, or at the end the result.
     var receipt: Receipt {
-        let gone = removed > 0 ? ", \(Figures.exact(removed)) messages gone" : ""
+        let gone = removed > 0 ? ", \(Figures.exact(removed)) messages deleted" : ""
         if dropped > 0 {
             let errors = failed > 0 ? "\(failed) failed: \(firstError ?? "")" : nil
             let reasons = [stopReason, errors].compactMap { $0 }

@@ -4,7 +4,7 @@ import Terminal
 /// The dialog that confirms a change.
 ///
 /// The focus starts on Cancel, so Tab and Enter confirm. If many messages would be lost, the user must type the queue's
-/// name. Neither pasted text nor the key that opened the dialog confirms (``Dialog/unseenTime``).
+/// name. Neither pasted text nor the key that opened the dialog confirms (``Dialog/confirmDelay``).
 struct ConfirmDialog: Sendable {
     /// If the object was read longer ago than this, it is read again.
     static let longestReadingAge: Duration = .seconds(5)
@@ -13,7 +13,7 @@ struct ConfirmDialog: Sendable {
     enum Focus: Hashable, Sendable { case cancel, option(Int), name, confirm }
 
     /// Why the name must be typed: many messages would be lost, or their number is unknown.
-    enum Doubt: Hashable, Sendable { case much, unknown }
+    enum TypingReason: Hashable, Sendable { case manyMessages, unknown }
 
     /// What is known of the object.
     enum Reading: Sendable {
@@ -37,7 +37,7 @@ struct ConfirmDialog: Sendable {
     private(set) var typedName = TextField()
     /// Why the name must be typed. A number that falls later does not change this; an unknown number that turns out to
     /// be small does.
-    private(set) var doubt: Doubt?
+    private(set) var typingReason: TypingReason?
     /// Whether to tell the user that pasted text is refused.
     private(set) var refusedPaste = false
 
@@ -63,7 +63,7 @@ struct ConfirmDialog: Sendable {
     var stops: [Focus] {
         var stops: [Focus] = [.cancel]
         if case .failed = reading { return stops }
-        if doubt != nil { stops.append(.name) }
+        if typingReason != nil { stops.append(.name) }
         stops.append(.confirm)
         return stops + options.indices.map(Focus.option)
     }
@@ -73,7 +73,7 @@ struct ConfirmDialog: Sendable {
         guard case .known = reading else { return false }
         // Ignore control characters in the queue's name, because they cannot be typed.
         let name = String(mutation.target.name.unicodeScalars.filter { $0.properties.generalCategory != .control })
-        return doubt == nil || typedName.text == name
+        return typingReason == nil || typedName.text == name
     }
 
     /// Whether the reading is too old to decide by, as after the computer has slept. It is being read again then.
@@ -87,15 +87,15 @@ struct ConfirmDialog: Sendable {
         switch result {
         case .success(let radius):
             reading = .known(radius)
-            let before = doubt
+            let before = typingReason
             switch radius.lostMessages.map({ $0 > BlastRadius.typedNameLimit }) {
-            case true?: doubt = .much
-            case nil: doubt = doubt ?? .unknown
-            case false?: if doubt == .unknown { doubt = nil }
+            case true?: typingReason = .manyMessages
+            case nil: typingReason = typingReason ?? .unknown
+            case false?: if typingReason == .unknown { typingReason = nil }
             }
             // The user pressed Tab before the object was read: focus the name, which must be typed first.
-            if before == nil, doubt != nil, focus == .confirm { focus = .name }
-            if doubt == nil, focus == .name { focus = .cancel }
+            if before == nil, typingReason != nil, focus == .confirm { focus = .name }
+            if typingReason == nil, focus == .name { focus = .cancel }
         case .failure(let error):
             reading = .failed(error)
             focus = .cancel
@@ -122,7 +122,7 @@ struct ConfirmDialog: Sendable {
         case (.tab, _), (.down, _): move(1)
         case (.backTab, _), (.up, _): move(-1)
         case (.enter, .cancel), (.enter, .confirm), (.enter, .name):
-            guard now - openedAt >= Dialog.unseenTime else { return .stays }
+            guard now - openedAt >= Dialog.confirmDelay else { return .stays }
             if focus == .cancel { return .cancelled }
             return canConfirm && !isOutdated(at: now) ? .confirmed : .stays
         case (_, .name): typedName.handle(key)

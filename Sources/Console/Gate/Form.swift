@@ -31,7 +31,7 @@ struct Form: Sendable {
         /// Maximum characters of a text: a body that is shown whole can be edited.
         private static let longestText = MutationResult.shownBytes
 
-        /// Whether a field keeps a text as it is. Line ends, tabs and what is too long would be lost without a word.
+        /// Whether a field keeps a text as it is. Line ends, tabs and what is too long would be dropped silently.
         static func holds(_ text: String) -> Bool { Field.text("", text).text == text }
 
         var text: String {
@@ -99,7 +99,7 @@ struct Form: Sendable {
         case sent(Mutation)
     }
 
-    /// Handles a key; nothing is sent in the first moments of the form (``Dialog/unseenTime``).
+    /// Handles a key; nothing is sent in the first moments of the form (``Dialog/confirmDelay``).
     mutating func press(_ key: Key, at now: Duration) -> Outcome {
         switch key {
         case .escape, .control("c"): return .cancelled
@@ -123,7 +123,7 @@ struct Form: Sendable {
                 focus = submit
                 return .stays
             }
-            return now - openedAt >= Dialog.unseenTime ? .sent(mutation) : .stays
+            return now - openedAt >= Dialog.confirmDelay ? .sent(mutation) : .stays
         } catch {
             focus = error.field
             return .stays

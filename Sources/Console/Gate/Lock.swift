@@ -1,5 +1,5 @@
 /// The lock of an endpoint: while it is closed, nothing there can be changed. Endpoints on other machines start locked,
-/// so that nobody changes production by mistake: the user must type its name first.
+/// to prevent changes in production by mistake: the user must type its name first.
 public struct Lock: Hashable, Sendable {
     /// How long an endpoint stays unlocked.
     public static let openTime: Duration = .seconds(15 * 60)

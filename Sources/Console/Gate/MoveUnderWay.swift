@@ -28,7 +28,7 @@ extension MoveOrder.Target {
         switch self {
         case .queue(let name): name
         case .exchange(let name): "exchange \(name.isEmpty ? "(default)" : name)"
-        case .origin: "where they came from"
+        case .origin: "their origin"
         }
     }
 }
@@ -36,19 +36,19 @@ extension MoveOrder.Target {
 extension MoveTally {
     /// The result of the move, as the end of a sentence.
     func words(_ order: MoveOrder) -> String {
-        if order.body != nil, moved == 0, problem == nil { return "it is no longer at the front of the queue" }
+        if order.body != nil, moved == 0, problem == nil { return "the message is no longer at the front of the queue" }
         if order.body != nil, moved == 1 {
-            return "published with its new body\(order.keeps ? "" : ", the old one is gone")"
+            return "published with its new body\(order.keeps ? "" : ", the original is removed")"
         }
         var parts = ["\(Figures.messages(moved)) \(order.keeps ? "copied" : "moved")"]
         if isEstimate {
             let isCounted = moved > 0
-            parts = [isCounted ? "about \(parts[0]) by a shovel" : "done by a shovel; the broker has not counted yet"]
+            parts = [isCounted ? "about \(parts[0]) by a shovel" : "done by a shovel; no count is available yet"]
         }
         if unselected > 0 { parts.append("\(Figures.exact(unselected)) left out by 'only'") }
         if foreign > 0 { parts.append("\(Figures.exact(foreign)) stay: their user-id is another user's") }
-        if unroutable > 0 { parts.append("\(Figures.exact(unroutable)) stay: no queue takes them there") }
-        if unsure > 0 { parts.append("up to \(Figures.exact(unsure)) may be at both places") }
+        if unroutable > 0 { parts.append("\(Figures.exact(unroutable)) stay: unroutable at the target") }
+        if unsure > 0 { parts.append("up to \(Figures.exact(unsure)) may be duplicated") }
         if let problem { parts.append(problem) }
         return parts.joined(separator: "; ")
     }
@@ -79,6 +79,8 @@ extension Need {
     static let runningMove: Need = Need { $0.moving == nil ? "no messages are being moved" : nil }
 
     static let noRunningMove = Need { state in
-        state.moving.map { "one from \($0.order.from.name) is under way; \(state.keyName(of: .stopMove)) stops it" }
+        state.moving.map {
+            "a move from \($0.order.from.name) is still running; \(state.keyName(of: .stopMove)) stops it"
+        }
     }
 }

@@ -24,7 +24,7 @@ struct Receipt: Hashable, Sendable {
         let texts = moves.map { move in
             let to = move.settings["to"].map { "\($0)" } ?? ""
             let count = Figures.exact(MoveOrder.window)
-            return "move from \(move.name) to \(to) was cut off: up to \(count) messages may be in both, "
+            return "move from \(move.name) to \(to) was interrupted: up to \(count) messages may be duplicated, "
                 + "at \(move.endpoint)"
         }
         return Receipt(outcome: .failed, text: texts.joined(separator: "; "))
@@ -40,13 +40,13 @@ struct Receipt: Hashable, Sendable {
         let what = "\(mutation.words.verb) \(mutation.words.title)"
         switch result {
         case .success(.removed(let removed)):
-            return Receipt(outcome: .accepted, text: "\(what): \(Figures.messages(removed)) gone")
+            return Receipt(outcome: .accepted, text: "\(what): \(Figures.messages(removed)) deleted")
         case .success(.messages(let messages)):
             return Receipt(outcome: .accepted, text: "\(what): \(Figures.messages(messages.count)) read")
         case .success(.published(routed: true)):
-            return Receipt(outcome: .accepted, text: "\(what): taken by at least one queue")
+            return Receipt(outcome: .accepted, text: "\(what): routed to at least one queue")
         case .success(.published(routed: false)):
-            return Receipt(outcome: .failed, text: "\(what): no queue took it, the message is dropped")
+            return Receipt(outcome: .failed, text: "\(what): unroutable, the message was dropped")
         case .success(.moved(let tally, let order)):
             return Receipt(
                 outcome: tally.problem == nil && tally.unsure == 0 ? .accepted : .failed,
@@ -55,7 +55,7 @@ struct Receipt: Hashable, Sendable {
             return Receipt(outcome: .accepted, text: "\(what): accepted")
         case .failure(.timedOut(let address, let limit)):
             let timeout = EndpointError.timedOut(address, after: limit).message
-            return Receipt(outcome: .failed, text: "\(what): not known whether it happened: \(timeout)")
+            return Receipt(outcome: .failed, text: "\(what): result unknown: \(timeout)")
         case .failure(let error):
             return Receipt(outcome: .failed, text: "\(what): \(error.message)")
         }

@@ -78,7 +78,7 @@ struct KeyFile {
         }
     }
 
-    /// Why a name is not taken.
+    /// Why the name of a key is refused.
     private static func refusal(of name: String) -> String {
         for (letter, same) in Key.indistinguishable {
             let names = ["ctrl-", "control-", "^"].map { "\($0)\(letter)" }

@@ -32,7 +32,7 @@ public final class Panel: Sendable {
     let vhostPanel: Panel?
     /// When its data arrived, whether they are old, and the last error.
     let freshness: @Sendable (ConsoleState) -> Freshness
-    /// Why the data that it is about are missing; nil if they are there.
+    /// The error that left the panel without its main data; nil if the data has arrived.
     let refusal: @Sendable (MonitorState) -> EndpointError?
     /// Adds its data to a snapshot in JSON.
     let write: @Sendable (MonitorState, inout SnapshotDocument) -> Void
@@ -61,9 +61,9 @@ public final class Panel: Sendable {
     let actions: (both: [Action], list: [Action], detail: [Action])
     /// The object that actions are about.
     let target: @Sendable (ConsoleState) -> ObjectRef?
-    /// Why there is no such object.
+    /// The text for an action that needs a target if there is none.
     let noTarget: String
-    /// Performs an action in the panel's own way; nil if the action does there what it does everywhere.
+    /// Overrides a common action, such as moving, in this panel. Returns nil to run the action as usual.
     let perform: @Sendable (inout ConsoleState, Action) -> [Effect]?
 
     /// Runs for each new state of the monitor, also while another panel is open.

@@ -32,7 +32,7 @@ public enum ThemeRole: String, CaseIterable, Sendable {
     case focus
     /// Chart: messages coming in.
     case publish
-    /// Chart: messages handed out.
+    /// Chart: messages delivered.
     case deliver
     /// Chart: acknowledgements.
     case ack

@@ -14,17 +14,17 @@ extension ClusterTimeline.Event {
         case .nodeDown: return text.isEmpty ? "is down" : text
         case .nodeUp: return text.isEmpty ? "starts" : text
         case .nodeServing: base = "serves again"
-        case .minority: base = "cannot reach a majority, closes its clients"
+        case .minority: base = "cannot reach a majority, closes client connections"
         case .cut: base = text.contains("link") ? "" : "cut off"
-        case .healed: base = text.contains("link") ? "" : "its links are whole again"
+        case .healed: base = text.contains("link") ? "" : "its links work again"
         case .leaderLost: base = "leader lost"
         case .leaderElected: base = "\(node) elected" + (term.map { ", term \($0)" } ?? "")
         case .promoted: base = "mirror \(node) promoted"
-        case .unavailable: base = "lives on \(node) only" + (text.isEmpty ? ", which cannot be reached" : "")
+        case .unavailable: base = "stored only on \(node)" + (text.isEmpty ? ", which cannot be reached" : "")
         case .available: base = "back on \(node)"
         case .caughtUp: base = "\(node) has caught up"
-        case .mirrorLost: base = "goes on without mirror \(node)"
-        case .dataLost: base = "\(node) has lost its data, begins anew"
+        case .mirrorLost: base = "continues without mirror \(node)"
+        case .dataLost: base = "\(node) has lost its data, starts empty"
         }
         return [base, text].filter { !$0.isEmpty }.joined(separator: "; ")
     }

@@ -62,20 +62,20 @@ public struct FailoverRecording: Hashable, Sendable {
     public var precision = Double(ClusterTimeline.bucketMilliseconds)
     /// Time of the first poll, if the recording is built from polls: nothing is known of the time before. Nil if the
     /// broker records its timeline itself.
-    private var firstLook: Double?
+    private var firstPoll: Double?
     /// Whether nothing has been recorded.
     public var isEmpty: Bool { nodes.isEmpty && queues.isEmpty && events.isEmpty }
 
     /// Creates an empty recording.
     public init() {}
 
-    /// Merges an answer. `isLook`: the answer is built from polls, so nothing is known of the time before the first
+    /// Merges an answer. `isPolled`: the answer is built from polls, so nothing is known of the time before the first
     /// one.
-    public mutating func take(_ answer: ClusterTimeline, isLook: Bool = false) {
+    public mutating func take(_ answer: ClusterTimeline, isPolled: Bool = false) {
         // The clock went back, so it is another clock: the cluster restarted. Drop the old times.
         if answer.now < now { self = FailoverRecording() }
         now = answer.now
-        if isLook, firstLook == nil { firstLook = now }
+        if isPolled, firstPoll == nil { firstPoll = now }
         wallClock = answer.wallClock
         nodes = answer.nodes
         clients = answer.clients
@@ -109,15 +109,15 @@ public struct FailoverRecording: Hashable, Sendable {
     private mutating func take(_ newer: [ClusterTimeline.Event]) {
         // A later answer may repeat an event with more text, such as the number of publishes that wait on all nodes. So
         // compare events without their text.
-        func wordless(_ event: ClusterTimeline.Event) -> ClusterTimeline.Event {
+        func withoutText(_ event: ClusterTimeline.Event) -> ClusterTimeline.Event {
             var event = event
             event.text = ""
             return event
         }
-        let known = Dictionary(events.enumerated().map { (wordless($0.element), $0.offset) }) { $1 }
+        let known = Dictionary(events.enumerated().map { (withoutText($0.element), $0.offset) }) { $1 }
         var fresh: [ClusterTimeline.Event] = []
         for event in newer {
-            if let place = known[wordless(event)] {
+            if let place = known[withoutText(event)] {
                 events[place] = event
             } else if !isSameLoss(event, among: events + fresh) {
                 fresh.append(event)
@@ -167,7 +167,7 @@ public struct FailoverRecording: Hashable, Sendable {
 
     /// Time of the first poll of the nodes, or of this queue; nil if the broker records its timeline itself.
     func knownSince(_ queue: Queue? = nil) -> Double? {
-        firstLook.map { max($0, queue?.leaders.first?.from ?? $0) }
+        firstPoll.map { max($0, queue?.leaders.first?.from ?? $0) }
     }
 
     /// The time whose state a cell shows: the end of the cell, so that a node that goes down within the cell is shown

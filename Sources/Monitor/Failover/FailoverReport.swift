@@ -51,11 +51,11 @@ public struct FailoverReport: Hashable, Sendable, Codable {
 
     /// Creates a report of the newest loss in a recording.
     public init(_ recording: FailoverRecording) {
-        let picture = FailoverTimeline(recording, width: 1)
-        loss = picture.loss?.cause
+        let timeline = FailoverTimeline(recording, width: 1)
+        loss = timeline.loss?.cause
         down = recording.nodes.filter { $0.state != .running }.map(\.name)
         precisionMilliseconds = recording.precision
-        queues = picture.queues.map { line in
+        queues = timeline.queues.map { line in
             let word =
                 switch line.outage {
                 case .ended: "ended"

@@ -4,8 +4,8 @@ public import Management
 /// and the events. It is computed from a recording alone, without requests.
 ///
 /// ```swift
-/// let picture = FailoverTimeline(recording, width: 43)
-/// for line in picture.queues { print(line.id.name, line.outage) }
+/// let timeline = FailoverTimeline(recording, width: 43)
+/// for line in timeline.queues { print(line.id.name, line.outage) }
 /// ```
 public struct FailoverTimeline: Hashable, Sendable {
     /// A watched queue.

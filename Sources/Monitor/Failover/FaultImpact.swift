@@ -29,19 +29,19 @@ public struct FaultImpact: Hashable, Sendable {
         case .node(_, .resume), .node(_, .heal), .link(_, _, .slow), .link(_, _, .heal): return
         }
         stopsCluster =
-            before.someoneReachesMajority(of: nodes.map(\.name))
-            && !after.someoneReachesMajority(of: nodes.map(\.name))
-        for queue in queues.sorted(by: { $0.id < $1.id }) { judge(queue, before, after) }
+            before.anyReachesMajority(of: nodes.map(\.name))
+            && !after.anyReachesMajority(of: nodes.map(\.name))
+        for queue in queues.sorted(by: { $0.id < $1.id }) { classify(queue, before, after) }
     }
 
-    private mutating func judge(_ queue: QueueInfo, _ before: Reach, _ after: Reach) {
+    private mutating func classify(_ queue: QueueInfo, _ before: Reach, _ after: Reach) {
         let leader = queue.leader ?? queue.node
         let mirrors = queue.mirrors ?? []
         let members = queue.members ?? ([leader].compactMap { $0 } + mirrors)
         switch queue.type {
         case "quorum", "stream":
-            guard before.someoneReachesMajority(of: members) else { return }
-            if !after.someoneReachesMajority(of: members) {
+            guard before.anyReachesMajority(of: members) else { return }
+            if !after.anyReachesMajority(of: members) {
                 losesMajority.append(queue.id)
             } else if let leader, before.reachesMajority(leader, of: members),
                 !after.reachesMajority(leader, of: members)
@@ -89,7 +89,7 @@ private struct Reach: Hashable {
         alive.contains(node) && members.count { reaches(node, $0) } * 2 > members.count
     }
 
-    func someoneReachesMajority(of members: [String]) -> Bool {
+    func anyReachesMajority(of members: [String]) -> Bool {
         members.contains { reachesMajority($0, of: members) }
     }
 

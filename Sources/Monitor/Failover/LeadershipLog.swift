@@ -5,7 +5,7 @@ import Management
 /// both times.
 struct LeadershipLog: Sendable {
     /// When a poll began and ended, milliseconds.
-    struct Look: Hashable, Sendable {
+    struct Poll: Hashable, Sendable {
         var from: Double
         var to: Double
 
@@ -42,46 +42,46 @@ struct LeadershipLog: Sendable {
 
     /// Compares the nodes with the last poll. A queue whose leader's node went down has no leader, even if the broker
     /// still reports one.
-    mutating func see(_ seen: [NodeInfo], _ look: Look) {
+    mutating func see(_ seen: [NodeInfo], _ poll: Poll) {
         // Two requests may overlap: ignore the answer to the older one.
-        guard look.from >= nodesAt ?? -.infinity else { return }
+        guard poll.from >= nodesAt ?? -.infinity else { return }
         var lost: Set<String> = []
         for node in seen {
             guard let before = nodes.first(where: { $0.name == node.name }), let isUp = node.running else { continue }
             // The uptime of a node that restarted between two polls begins again at 0.
             let isRestarted = isUp && before.running == true && (node.uptime ?? .max) < (before.uptime ?? 0)
             if before.running == true, !isUp || isRestarted {
-                append(.nodeDown, node.name, look, since: nodesAt)
+                append(.nodeDown, node.name, poll, since: nodesAt)
                 lost.insert(node.name)
             }
-            if isUp, before.running == false || isRestarted { append(.nodeServing, node.name, look, since: nodesAt) }
+            if isUp, before.running == false || isRestarted { append(.nodeServing, node.name, poll, since: nodesAt) }
         }
         for (place, known) in queues.enumerated() {
             guard let leader = known.queue.leader, lost.contains(leader) else { continue }
-            append(known.queue.isReplicated ? .leaderLost : .unavailable, leader, look, since: nodesAt, known.queue)
+            append(known.queue.isReplicated ? .leaderLost : .unavailable, leader, poll, since: nodesAt, known.queue)
             queues[place].queue.leader = nil
             // The next leader may have been elected already.
-            queues[place].at = nodesAt ?? look.from
+            queues[place].at = nodesAt ?? poll.from
         }
         nodes = seen
-        nodesAt = look.from
+        nodesAt = poll.from
     }
 
     /// Compares the leaders of the watched queues with the last poll. They are requested shortly before the nodes.
     /// `asked`: all queues that were requested; a queue that does not exist is not among those `seen`.
-    mutating func see(_ seen: [QueueLeadership], asked: [QueueID], _ look: Look) {
+    mutating func see(_ seen: [QueueLeadership], asked: [QueueID], _ poll: Poll) {
         let down = down
         for queue in seen where !queues.contains(where: { $0.queue.id == queue.id }) { lose(queue) }
         let fresh = asked.compactMap { id -> Known? in
             let known = queues.first { $0.queue.id == id }
             guard let queue = seen.first(where: { $0.id == id })?.without(down) else {
-                guard let known, mayReturn(known.queue, at: look.to) else { return nil }
-                return Known(queue: known.queue.without(down), at: look.from)
+                guard let known, mayReturn(known.queue, at: poll.to) else { return nil }
+                return Known(queue: known.queue.without(down), at: poll.from)
             }
             // No leader although all nodes are up: the leadership probably moves to another node. Only if the next poll
             // finds no leader either, the leader is lost.
             guard queue.leader == nil, down.isEmpty, var known, known.queue.leader != nil, !known.isMoving else {
-                return Known(queue: queue, at: look.from)
+                return Known(queue: queue, at: poll.from)
             }
             known.isMoving = true
             return known
@@ -91,9 +91,9 @@ struct LeadershipLog: Sendable {
             else { continue }
             if let leader = queue.leader {
                 // If the old leader's node still runs, there is no loss: the leaders were rebalanced.
-                append(queue.isReplicated ? .leaderElected : .available, leader, look, since: known.at, queue)
+                append(queue.isReplicated ? .leaderElected : .available, leader, poll, since: known.at, queue)
             } else if let leader = known.queue.leader {
-                append(queue.isReplicated ? .leaderLost : .unavailable, leader, look, since: known.at, queue)
+                append(queue.isReplicated ? .leaderLost : .unavailable, leader, poll, since: known.at, queue)
             }
         }
         queues = fresh
@@ -119,7 +119,7 @@ struct LeadershipLog: Sendable {
 
     /// Reads the leaders of the watched queues from a queue list while they are not polled: when a node goes down, the
     /// log must know which queues it led. The list may be some seconds old, so it does not end a loss.
-    mutating func learn(_ listed: [QueueInfo], watched: [QueueID], _ look: Look) {
+    mutating func learn(_ listed: [QueueInfo], watched: [QueueID], _ poll: Poll) {
         let down = down
         queues = watched.compactMap { id in
             let known = queues.first { $0.queue.id == id }
@@ -127,17 +127,17 @@ struct LeadershipLog: Sendable {
             guard let seen = listed.first(where: { $0.id == id }).map({ QueueLeadership($0).without(down) }),
                 seen.leader != nil
             else { return known }
-            return Known(queue: seen, at: look.from)
+            return Known(queue: seen, at: poll.from)
         }
     }
 
     private mutating func append(
-        _ kind: ClusterTimeline.Event.Kind, _ node: String, _ look: Look, since: Double?,
+        _ kind: ClusterTimeline.Event.Kind, _ node: String, _ poll: Poll, since: Double?,
         _ queue: QueueLeadership? = nil
     ) {
         append(
             ClusterTimeline.Event(
-                at: look.to, notBefore: min(since ?? look.from, look.to), kind: kind, node: node,
+                at: poll.to, notBefore: min(since ?? poll.from, poll.to), kind: kind, node: node,
                 vhost: queue?.id.vhost,
                 queue: queue?.id.name, term: queue?.term))
     }

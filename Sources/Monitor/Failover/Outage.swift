@@ -4,7 +4,7 @@ import Management
 public enum Outage: Hashable, Sendable {
     /// Confirms are not measured here, or were not recorded around the loss.
     case notMeasured
-    /// Nothing was confirmed before the loss, so that nothing can be said.
+    /// The queue had no confirms before the loss, so an outage cannot be measured.
     case idle
     /// No pause was longer than usual for this queue.
     case none
@@ -71,7 +71,7 @@ extension FailoverRecording.Queue {
                 }
             }
         }
-        // Tolerate a quarter more, which is chance, and one bucket more, which is the precision of the times.
+        // Allow 25 % for random variation, and one bucket for the precision of the times.
         let threshold = usual * 1.25 + ConfirmTrack.width
         if let last = confirms.last, last < loss.at + Self.reach {
             if let recoveredAt, recoveredAt - last > threshold { return .ended(from: last, to: recoveredAt) }

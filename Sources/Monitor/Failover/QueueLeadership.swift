@@ -1,7 +1,7 @@
 public import Management
 
 /// One poll of a cluster: the leaders of the watched queues, then the nodes.
-public struct ClusterLook: Hashable, Sendable {
+public struct ClusterPoll: Hashable, Sendable {
     /// The watched queues.
     var queues: [QueueLeadership]
     /// The nodes.
@@ -64,10 +64,10 @@ public struct QueueLeadership: Hashable, Sendable {
 
 }
 
-extension ClusterLook {
+extension ClusterPoll {
     /// Requests the queues one after the other and then the nodes, so that a leader that dies in between is down in the
     /// same poll. A deleted queue is left out. Throws any other error.
-    static func ask(_ endpoint: any Inspecting, about queues: [QueueID]) async throws(EndpointError) -> ClusterLook {
+    static func ask(_ endpoint: any Inspecting, about queues: [QueueID]) async throws(EndpointError) -> ClusterPoll {
         var answers: [QueueLeadership] = []
         for id in queues {
             do throws(EndpointError) {
@@ -77,7 +77,7 @@ extension ClusterLook {
                 continue
             }
         }
-        return ClusterLook(queues: answers, nodes: try await endpoint.nodes())
+        return ClusterPoll(queues: answers, nodes: try await endpoint.nodes())
     }
 
     private static func replicas(

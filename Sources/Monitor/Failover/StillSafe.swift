@@ -1,6 +1,6 @@
 internal import Management
 
-/// What is still safe: whether a majority of the nodes is there, and what one more failure would stop.
+/// Whether a majority of the nodes is up, and which queues one more failure would stop.
 public struct StillSafe: Sendable {
     /// Nodes that serve.
     public var up: Int
@@ -51,36 +51,41 @@ public struct StillSafe: Sendable {
     }
 
     /// The whole text.
-    public var sentence: String { text(withStopped: true) }
+    public var sentence: String { text(isFull: true) }
 
-    /// The text without queues that are stopped or have no replicas, which the panel shows anyway.
-    public var shortSentence: String { text(withStopped: false) }
+    /// The text without the number of nodes, and without queues that are stopped or have no replicas.
+    public var shortSentence: String { text(isFull: false) }
 
-    private func text(withStopped: Bool) -> String {
-        guard total > 0 else { return "Nothing is known of the nodes yet." }
+    private func text(isFull: Bool) -> String {
+        guard total > 0 else { return "No data about the nodes yet." }
         guard total > 1 else {
-            return "One node: while it is down everything waits. A cluster of three survives the loss of one."
+            return "Single node: all queues stop while it is down. A cluster of three survives one failure."
         }
         guard hasMajority else {
-            return "\(up) of \(total) is no majority: quorum queues and declarations stand still"
-                + (lost.map { ", \($0) lost." } ?? "; what was confirmed is kept.")
+            return "\(up) of \(total) is not a majority: quorum queues and declarations are stopped"
+                + (Self.ending(lost: lost) ?? "; confirmed messages are kept.")
         }
-        var sentence = "Still safe: \(up) of \(total) is a majority."
-        if withStopped, !stopped.isEmpty { sentence += " Stopped: \(Self.list(stopped))." }
+        var sentence = isFull ? "Still safe: \(up) of \(total) is a majority." : "Still safe."
+        if isFull, !stopped.isEmpty { sentence += " Stopped: \(Self.list(stopped))." }
         let losesMajority = (up - 1) * 2 <= total
         if losesMajority || !next.isEmpty {
-            sentence += " One more down: " + (next.isEmpty ? "the cluster" : Self.list(next))
+            sentence += " If one more node fails, " + (next.isEmpty ? "the cluster" : Self.list(next))
             sentence += next.count > 1 ? " stop" : " stops"
-            sentence += lost.map { ", \($0) lost." } ?? "."
+            sentence += Self.ending(lost: lost) ?? "."
         } else {
-            sentence += " One may fail and nothing replicated stops."
-            if withStopped, let first = alone.first { sentence += " \(first.queue) lives on \(first.node) alone." }
+            sentence += " If one node fails, no replicated queue stops."
+            if isFull, let first = alone.first { sentence += " \(first.queue) is stored only on \(first.node)." }
         }
         return sentence
     }
 
+    /// The end of a sentence, with the number of messages lost so far; nil if nothing counts them.
+    private static func ending(lost: Int?) -> String? {
+        lost.map { $0 == 0 ? "; nothing is lost." : "; \($0) lost so far." }
+    }
+
     private static func list(_ names: [String]) -> String {
-        names.prefix(2).joined(separator: ", ")
-            + (names.count > 2 ? " and \(names.count - 2) more of the watched queues" : "")
+        guard names.count > 2 else { return names.joined(separator: " and ") }
+        return names.prefix(2).joined(separator: ", ") + " and \(names.count - 2) more of the watched queues"
     }
 }

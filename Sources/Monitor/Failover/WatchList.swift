@@ -9,7 +9,7 @@ struct WatchList: Hashable, Sendable {
     /// If a queue with publishes is watched for this long without a confirm, its publishers use no confirms: its
     /// timeline would be empty. Milliseconds.
     static let silence = 5_000.0
-    /// Above so many leaders and rates, only those of queues that are listed or watched are remembered. A console that
+    /// Above this number of leaders and rates, only those of listed or watched queues are kept. A console that
     /// shows a part of the queues does not learn which ones are gone.
     static let rememberedMax = 20_000
 
@@ -61,7 +61,7 @@ struct WatchList: Hashable, Sendable {
 
     /// Another console has chosen queues since, and the endpoint has no room for those of both. Takes over its queues,
     /// and keeps only those that the user added here. Returns whether that changed the list.
-    mutating func giveWay(to others: [QueueID]) -> Bool {
+    mutating func adopt(queuesOf others: [QueueID]) -> Bool {
         let before = queues
         offered = others
         chosen = chosen.map { $0.filter(added.contains) + others.filter { !removed.contains($0) } }
@@ -69,7 +69,7 @@ struct WatchList: Hashable, Sendable {
     }
 
     /// Finds the queues in a list that are hit by the nodes that are down. They stay first until the next loss.
-    mutating func judge(_ listed: [QueueInfo], down: Set<String>) {
+    mutating func findAffected(_ listed: [QueueInfo], down: Set<String>) {
         let candidates = listed.filter { $0.exclusive != true }.sorted { $0.id < $1.id }
         if down.isEmpty { for queue in candidates { leaders[queue.id] = queue.leader ?? queue.node } }
         let lost = candidates.filter { queue in
@@ -131,7 +131,7 @@ struct WatchList: Hashable, Sendable {
     private func best(_ candidates: [QueueInfo], beside kept: [QueueID]) -> [QueueID] {
         let others = candidates.filter { !kept.contains($0.id) }.sorted { isBetter($0, $1) }
         let (replicated, alone) = (others.filter(\.isReplicated), others.filter { !$0.isReplicated })
-        let top = alone.first { isLively($0) }.map(rate) ?? 0
+        let top = alone.first { hasConfirmedTraffic($0) }.map(rate) ?? 0
         let hasAlone = candidates.contains { !$0.isReplicated && kept.contains($0.id) }
         var room = places - kept.count
         var picked = Array(replicated.filter { !silent.contains($0.id) }.prefix(room - (top > 0 && !hasAlone ? 1 : 0)))
@@ -140,7 +140,7 @@ struct WatchList: Hashable, Sendable {
         var rest = alone + replicated.filter { silent.contains($0.id) }
         while room > 0, !rest.isEmpty {
             let elsewhere = rest.firstIndex { queue in
-                isLively(queue) && rate(queue) * 10 >= top && queue.node.map { !nodes.contains($0) } ?? false
+                hasConfirmedTraffic(queue) && rate(queue) * 10 >= top && queue.node.map { !nodes.contains($0) } ?? false
             }
             let next = rest.remove(at: elsewhere ?? 0)
             if let node = next.node { nodes.insert(node) }
@@ -151,7 +151,7 @@ struct WatchList: Hashable, Sendable {
     }
 
     private func rate(_ queue: QueueInfo) -> Double { rates[queue.id] ?? 0 }
-    private func isLively(_ queue: QueueInfo) -> Bool { rate(queue) > 0 && !silent.contains(queue.id) }
+    private func hasConfirmedTraffic(_ queue: QueueInfo) -> Bool { rate(queue) > 0 && !silent.contains(queue.id) }
 
     private func isBetter(_ left: QueueInfo, _ right: QueueInfo) -> Bool {
         let silence = (silent.contains(left.id), silent.contains(right.id))

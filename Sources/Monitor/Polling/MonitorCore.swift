@@ -31,7 +31,7 @@ struct MonitorCore: Sendable {
         case detail(Detail)
         case faults(FaultState)
         case timeline(ClusterTimeline)
-        case leadership(ClusterLook)
+        case leadership(ClusterPoll)
     }
 
     private(set) var poller: Poller
@@ -68,7 +68,7 @@ struct MonitorCore: Sendable {
         case .pause(let paused): return poller.pause(paused, at: now)
         case .setInterval(let interval): return poller.setInterval(interval, at: now)
         case .list(let request):
-            sortAtHand(for: request)
+            sortLoadedQueues(for: request)
             if request.vhost != poller.page.vhost { state.forgetLists() }
             return poller.list(request, at: now)
         case .select(let queue):
@@ -117,7 +117,7 @@ struct MonitorCore: Sendable {
     }
 
     /// Whether these nodes belong to another cluster: none of them was in the last node list.
-    private func areStrangers(_ nodes: [NodeInfo]) -> Bool {
+    private func areOfAnotherCluster(_ nodes: [NodeInfo]) -> Bool {
         guard let known = state.nodes.value, !known.isEmpty, !nodes.isEmpty else { return false }
         return Set(known.map(\.name)).isDisjoint(with: nodes.map(\.name))
     }
@@ -131,7 +131,7 @@ struct MonitorCore: Sendable {
             state.timeline.value = timeline
             let watched = timeline.watched
             if case .timeline(let asked?) = request.resource, watched.count >= ClusterTimeline.watchedMax,
-                !asked.allSatisfy(watched.contains), watchList.giveWay(to: watched)
+                !asked.allSatisfy(watched.contains), watchList.adopt(queuesOf: watched)
             {
                 // The timeline of the new list is requested at once. This one would drop the confirms of queues that
                 // stay on it.
@@ -142,16 +142,16 @@ struct MonitorCore: Sendable {
         case .leadership(let seen):
             guard case .leadership(let asked) = request.resource else { return }
             state.leadership.value = seen.queues
-            state.lookedAt = asked
-            record(.leadership, at: now) { log, look in
-                log.see(seen.nodes, look)
-                log.see(seen.queues, asked: asked, look)
+            state.leadershipRequestedFor = asked
+            record(.leadership, at: now) { log, poll in
+                log.see(seen.nodes, poll)
+                log.see(seen.queues, asked: asked, poll)
             }
         case .nodes(let nodes):
-            if areStrangers(nodes) { forgetCluster() }
+            if areOfAnotherCluster(nodes) { forgetCluster() }
             state.nodes.value = nodes.sorted { $0.name < $1.name }
-            watchWhatIsHit()
-            record(.nodes, at: now) { log, look in log.see(nodes, look) }
+            watchAffectedQueues()
+            record(.nodes, at: now) { log, poll in log.see(nodes, poll) }
             state.history.record(nodes: nodes, at: now)
         case .queue(var queue):
             // RabbitMQ 4.3 still reports a classic queue as running after its node went down.
@@ -173,33 +173,34 @@ struct MonitorCore: Sendable {
             state.queues.value = page
             state.listedQueues = asked
             watchList.offer(page, asked)
-            watchWhatIsHit()
+            watchAffectedQueues()
             guard !poller.isVisible(.leadership) else { return }
             let watched = watchList.queues
-            record(.queues, at: now) { log, look in log.learn(page.items, watched: watched, look) }
+            record(.queues, at: now) { log, poll in log.learn(page.items, watched: watched, poll) }
         }
     }
 
-    private mutating func watchWhatIsHit() {
+    private mutating func watchAffectedQueues() {
         let down = state.clusterNodes.filter { !$0.isServing }.map(\.name)
-        watchList.judge(state.queues.value?.items ?? [], down: Set(down))
+        watchList.findAffected(state.queues.value?.items ?? [], down: Set(down))
     }
 
     /// Adds an answer to the recording, unless the endpoint records a timeline itself.
     private mutating func record(
-        _ kind: Resource.Kind, at now: Duration, _ see: (inout LeadershipLog, LeadershipLog.Look) -> Void
+        _ kind: Resource.Kind, at now: Duration, _ see: (inout LeadershipLog, LeadershipLog.Poll) -> Void
     ) {
         guard !poller.recordsTimeline else { return }
-        see(&leadershipLog, LeadershipLog.Look(endedAt: now, after: poller[kind].replyTime))
+        see(&leadershipLog, LeadershipLog.Poll(endedAt: now, after: poller[kind].replyTime))
         state.probe?.fill(until: now)
         state.recording.take(
-            leadershipLog.timeline(at: now, wallClock: wallClock + now / .seconds(1), probe: state.probe), isLook: true)
+            leadershipLog.timeline(at: now, wallClock: wallClock + now / .seconds(1), probe: state.probe),
+            isPolled: true)
         state.recording.precision = poller.effectiveInterval(.leadership) / .milliseconds(1)
     }
 
     /// Sorts the loaded page at once if it is the whole list and only the order changed. A part of the list is not
     /// sorted here: its first rows would not be those of the whole list.
-    private mutating func sortAtHand(for request: QueuePageRequest) {
+    private mutating func sortLoadedQueues(for request: QueuePageRequest) {
         var sameButOrder = state.listedQueues
         sameButOrder.sort = request.sort
         sameButOrder.descending = request.descending
@@ -221,7 +222,7 @@ struct MonitorCore: Sendable {
         state.wantedQueues = poller.page
         state.selected = poller.selected
         state.watched = poller.watched
-        state.watchedByHand = watchList.added
+        state.watchedByUser = watchList.added
         refresh(\.overview, .overview, at: now)
         refresh(\.nodes, .nodes, at: now)
         refresh(\.queues, .queues, at: now)

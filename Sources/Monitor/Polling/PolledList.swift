@@ -20,8 +20,8 @@ public struct PolledList<Value: Sendable>: Sendable {
     ///   - isSupported: Whether an endpoint has this list. Otherwise it is never requested.
     ///   - rowCount: The size of an answer, for ``MonitorState/rowCount``.
     ///   - fetch: Requests the list of a vhost, or of all vhosts.
-    ///   - receive: Runs on each answer before it is stored: to compare it with the previous answer, or to add it to the
-    ///     history.
+    ///   - receive: Runs on each answer before it is stored: to compare it with the previous answer, or to add it to
+    ///     the history.
     public init(
         _ name: String, isSupported: @escaping @Sendable (EndpointCapabilities) -> Bool = { _ in true },
         rowCount: @escaping @Sendable (Value) -> Int = { _ in 0 },

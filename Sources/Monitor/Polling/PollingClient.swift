@@ -168,7 +168,7 @@ public final class PollingClient: Sendable {
             let watched = answer.watched
             // Queues of another console stay on the list while there is room. Without room only a new choice replaces
             // them. Otherwise two consoles would replace the list at every poll; so the one that chose first takes over
-            // the queues of the other (`WatchList.giveWay`).
+            // the queues of the other (`WatchList.adopt`).
             let others = watched.filter { !queues.contains($0) && told?.contains($0) != true }
             let list = (queues + others).prefix(ClusterTimeline.watchedMax)
             let hasRoom = queues.count + others.count <= ClusterTimeline.watchedMax
@@ -198,7 +198,7 @@ public final class PollingClient: Sendable {
         case .detail(let target): .detail(try await Detail.ask(endpoint, for: target))
         case .faults: .faults(try await faults(of: endpoint))
         case .timeline: throw .malformed("a timeline is asked for with what it watches")
-        case .leadership(let queues): .leadership(try await ClusterLook.ask(endpoint, about: queues))
+        case .leadership(let queues): .leadership(try await ClusterPoll.ask(endpoint, about: queues))
         }
     }
 

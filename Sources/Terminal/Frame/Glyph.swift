@@ -1,6 +1,6 @@
 /// What one cell shows: a scalar with at most two combining marks, in eight bytes, so that cells are cheap to compare.
 public struct Glyph: Hashable, Sendable {
-    /// Maximum number of marks on one letter: more are not text, but an attempt to disturb the screen.
+    /// Maximum number of marks on one letter: real text needs no more, and more could corrupt the screen.
     static let maximumMarks = 2
 
     /// 21 bits each: the letter, the first mark, the second mark; 0 for none.

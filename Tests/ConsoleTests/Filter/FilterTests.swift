@@ -68,15 +68,15 @@ func quotes() throws {
         (">5", 1, "no field before '>'", "one of name, vhost,"),
         ("!=5", 2, "no field before '='", "one of name"),
         ("ready>", 7, "no value", "a number such as 1000, 10k or 2M"),
-        ("ready>1x", 7, "'1x' is none", "a number such as"), ("ready>1.2.3", 7, "'1.2.3' is none", "a number"),
-        ("ready>.5", 7, "'.5' is none", "a number"), ("ready>1e9", 7, "'1e9' is none", "a number"),
-        ("ready>99999999999999999999", 7, "is none", "a number"), ("ready==5", 7, "'=5' is none", "a number"),
-        ("memory<1Q", 8, "'1Q' is none", "a size such as"),
+        ("ready>1x", 7, "'1x' is invalid", "a number such as"), ("ready>1.2.3", 7, "'1.2.3' is invalid", "a number"),
+        ("ready>.5", 7, "'.5' is invalid", "a number"), ("ready>1e9", 7, "'1e9' is invalid", "a number"),
+        ("ready>99999999999999999999", 7, "is invalid", "a number"), ("ready==5", 7, "'=5' is invalid", "a number"),
+        ("memory<1Q", 8, "'1Q' is invalid", "a size such as"),
         ("state>running", 6, "'state' is not a number", "= or !="),
-        ("durable=perhaps", 9, "'perhaps' is none", "yes or no"), ("type=\"\"", 6, "no value", "a text"),
+        ("durable=perhaps", 9, "'perhaps' is invalid", "yes or no"), ("type=\"\"", 6, "no value", "a text"),
         ("~", 2, "nothing to look for", "an expression"), ("a ~(b", 4, "the group is not closed", ")"),
         ("~a**", 4, "a repetition of a repetition", "one of"), ("~[b-a]", 6, "the range runs backwards", "the lower"),
-        ("~a)", 3, "')' closes nothing", "\\)"), ("~\\q", 3, "\\q is not known", "\\d"),
+        ("~a)", 3, "unmatched ')'", "\\)"), ("~\\q", 3, "\\q is not known", "\\d"),
     ] as [(String, Int, String, String)])
 func filterErrors(text: String, column: Int, problem: String, expected: String) {
     #expect {

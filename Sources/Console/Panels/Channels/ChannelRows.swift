@@ -7,7 +7,7 @@ enum ChannelRows {
         .name("CHANNEL", 21, "the client's address and port, and the channel's number on its connection"),
         .text("USER", 9, 5, "the user of its connection"),
         .text("MD", 2, 1, "C confirms, T transactions, F slowed down"),
-        .figure("PREF", 5, 2, "what a consumer may hold unacknowledged; ∞ for no limit; of all consumers with *"),
+        .figure("PREF", 5, 2, "prefetch of each consumer; ∞ no limit; * shared by all consumers of the channel"),
         .figure("UNACK", 6, 0, "deliveries not acknowledged"),
         .figure("UNCONF", 6, 0, "publishes not confirmed yet"),
         .figure("PUB/s", 6, 1, "messages published per second"),
@@ -15,7 +15,7 @@ enum ChannelRows {
         .figure("DLV/s", 6, 6, "deliveries per second"),
         .figure("ACK/s", 6, 4, "acknowledgements per second"),
         .figure("CONS", 4, 7, "consumers"),
-        .text("STATE", 8, 8, "what the broker says: running, idle, flow …"),
+        .text("STATE", 8, 8, "the channel's state: running, idle, flow …"),
         .text("VHOST", 8, 9, "the vhost of its connection"),
         .text("NODE", 16, 10, "the node it is connected to"),
     ]
@@ -90,14 +90,15 @@ enum ChannelRows {
         switch finding {
         case .full?:
             return
-                "its prefetch is full and nothing is acknowledged: nothing more is delivered until the client acks or dies."
+                "prefetch is full, no acks arrive. Blocked until the client acks or disconnects."
         case .unconfirmed?:
-            return "\(Figures.count(channel.messagesUnconfirmed)) publishes wait for a confirm and none comes."
+            return "\(Figures.count(channel.messagesUnconfirmed)) publishes are unconfirmed, and no confirms arrive."
         case nil: break
         }
         let publishes = channel.messageStats?.publish?.rate ?? 0
         if publishes > 0, channel.confirm == false, channel.transactional != true {
-            return "publishes \(Figures.rate(publishes))/s without confirms: what is lost is not noticed."
+            return
+                "publishes \(Figures.rate(publishes))/s without confirms: the publisher will not notice lost messages."
         }
         if channel.transactional == true {
             let open = Figures.count(channel.messagesUncommitted)
@@ -129,7 +130,7 @@ extension ObjectDetail {
         add("confirms", flag: channel.confirm)
         add("transactions", flag: channel.transactional)
         add("prefetch", channel.prefetchCount.map { $0 == 0 ? "no limit" : "\($0) for each consumer" })
-        add("prefetch of all", channel.globalPrefetchCount.map { $0 == 0 ? "no limit" : "\($0)" })
+        add("shared prefetch", channel.globalPrefetchCount.map { $0 == 0 ? "no limit" : "\($0)" })
         add("unacknowledged", channel.messagesUnacknowledged.map(Figures.exact))
         add("unconfirmed", channel.messagesUnconfirmed.map(Figures.exact))
         add("publishes to commit", channel.messagesUncommitted.map(Figures.exact))

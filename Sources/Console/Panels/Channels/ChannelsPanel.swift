@@ -53,7 +53,7 @@ private func channelCharts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeCh
                 TimeChart.Line("acked", .ack, points, at: \.time, \.acknowledged),
             ]),
         TimeChart(
-            title: "held", lines: [TimeChart.Line("unacked", .ack, points, at: \.time, \.level, Figures.whole)]),
+            title: "deliveries", lines: [TimeChart.Line("unacked", .ack, points, at: \.time, \.level, Figures.whole)]),
     ]
 }
 

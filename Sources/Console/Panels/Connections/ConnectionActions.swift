@@ -27,7 +27,7 @@ extension Need {
         guard let user = endpoint.user, !user.has(.administrator), let owner = state.targetClient?.user,
             owner != user.name
         else { return nil }
-        return "it is a connection of \(owner); \(user.name) needs the tag administrator to close it"
+        return "the connection belongs to \(owner); \(user.name) needs the tag administrator to close it"
     }
 }
 
@@ -62,7 +62,7 @@ extension BlastRadius {
         return BlastRadius { age in
             [
                 "The client of user \(connection.user ?? "–") loses \(channels ?? "its channels") (\(age)).",
-                "Its unacknowledged deliveries go back to their queues; most clients connect again.",
+                "Its unacknowledged deliveries are requeued. Most clients reconnect.",
             ]
         }
     }

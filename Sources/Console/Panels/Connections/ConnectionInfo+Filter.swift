@@ -4,10 +4,10 @@ extension ConnectionInfo: Filterable {
     var filterName: String { name }
 
     static let filterFields: [FilterField<ConnectionInfo>] = [
-        .text("name", "the connection's name, whole", \.name),
+        .text("name", "the connection's full name", \.name),
         .text("client", "the name its client gave it", \.clientProvidedName),
         .text("vhost", "the vhost it is in", \.vhost),
-        .text("user", "who is connected", \.user),
+        .text("user", "the connected user", \.user),
         .text("node", "the node it is connected to", \.node),
         .text("state", "running, flow, blocked, closing …", \.state),
         .text("protocol", "such as \"AMQP 0-9-1\"", \.protocol),

@@ -49,9 +49,9 @@ enum ConnectionRows {
 
     private static func words(_ connection: ConnectionInfo) -> String {
         switch connection.state {
-        case "blocked": "publishes and is not read, because memory or disk is short; it waits."
-        case "blocking": "will not be read once it publishes, because memory or disk is short."
-        case "flow": "is slowed down, because it publishes faster than the broker takes it."
+        case "blocked": "blocked by a memory or disk alarm."
+        case "blocking": "will be blocked when it publishes: there is a memory or disk alarm."
+        case "flow": "slowed down: it publishes faster than the broker can handle."
         case "closing", "closed": "is being closed."
         case "running": "\(count(connection.channels)), user \(connection.user ?? Figures.notProvided)."
         default: "state \(connection.state ?? Figures.notProvided)."
@@ -71,7 +71,7 @@ extension ObjectDetail {
     init(_ connection: ConnectionInfo, _ channels: [ChannelInfo]) {
         self.init()
         add("name", connection.name)
-        add("name by its client", connection.clientProvidedName ?? "none")
+        add("client name", connection.clientProvidedName ?? "none")
         add("state", connection.state)
         add("user", connection.user)
         add("vhost", connection.vhost)
@@ -102,8 +102,8 @@ extension ObjectDetail {
         }
         var properties = connection.clientProperties
         let capabilities = properties.removeValue(forKey: "capabilities")
-        add(arguments: properties, "WHAT THE CLIENT SAYS")
-        if case .object(let fields)? = capabilities { add(arguments: fields, "WHAT THE CLIENT CAN DO") }
+        add(arguments: properties, "CLIENT PROPERTIES")
+        if case .object(let fields)? = capabilities { add(arguments: fields, "CLIENT CAPABILITIES") }
     }
 
     private func octets(_ measured: Measured?) -> String? {

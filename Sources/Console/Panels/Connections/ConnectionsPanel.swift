@@ -45,7 +45,7 @@ private func connectionCharts(_ ref: ObjectRef, _ monitor: MonitorState) -> [Tim
             title: "bytes per second",
             lines: [
                 TimeChart.Line("from the client", .publish, points, at: \.time, \.incoming, Figures.octets),
-                TimeChart.Line("to it", .deliver, points, at: \.time, \.outgoing, Figures.octets),
+                TimeChart.Line("to the client", .deliver, points, at: \.time, \.outgoing, Figures.octets),
             ])
     ]
 }

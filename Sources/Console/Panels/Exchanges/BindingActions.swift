@@ -24,11 +24,11 @@ extension Action {
 extension Need {
     fileprivate static let notDefaultExchange = Need { state in
         state.targetExchange?.name == ""
-            ? "the default exchange reaches every queue by its name and takes no bindings" : nil
+            ? "the default exchange cannot be bound: it reaches every queue by name" : nil
     }
 
     fileprivate static let selectedBinding = Need { state in
-        state.targetBinding == nil ? "choose a binding with ↑↓ first; the default exchange's stay" : nil
+        state.targetBinding == nil ? "choose a binding with ↑↓ first; default bindings cannot be removed" : nil
     }
 }
 
@@ -97,7 +97,7 @@ extension Form {
             "Bind to \(source.name)", verb: "Bind",
             fields: [.text("queue"), .choice("kind", ["queue", "exchange"]), .text("key"), .text("arguments")], at: now
         ) { fields throws(Problem) in
-            if fields[0].text.isEmpty { throw Problem(0, "name the queue or exchange that messages go to") }
+            if fields[0].text.isEmpty { throw Problem(0, "enter the destination queue or exchange") }
             try check(key: fields[2].text, field: 2)
             return .bind(
                 BindingInfo(
@@ -112,7 +112,7 @@ extension Form {
         Form(
             "Bind \(queue.name)", verb: "Bind", fields: [.text("exchange"), .text("key"), .text("arguments")], at: now
         ) { fields throws(Problem) in
-            if fields[0].text.isEmpty { throw Problem(0, "name the exchange that messages come from") }
+            if fields[0].text.isEmpty { throw Problem(0, "enter the source exchange") }
             try check(key: fields[1].text, field: 1)
             return .bind(
                 BindingInfo(

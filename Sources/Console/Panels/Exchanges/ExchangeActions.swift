@@ -5,7 +5,7 @@ import Terminal
 extension Action {
     static let tree = Action(
         name: "tree", defaultKeys: ["t", .function(5)], label: "tree",
-        description: "who leads where: exchanges, bindings and queues as a tree",
+        description: "show exchanges, bindings and queues as a tree",
         group: .view, footerRank: 3,
         run: { state in
             state.list.open(.tree(from: state.place.isDetail ? state.targetExchange : nil))
@@ -31,7 +31,7 @@ extension Action {
     /// The Queues panel offers it too: it publishes to a queue through the default exchange.
     static let publish = Action(
         name: "publish", defaultKeys: ["P"], label: "publish",
-        description: "publish a message to it",
+        description: "publish a message",
         group: .change, isDangerous: true, needsSelection: true, needs: [.notInternal], footerRank: 6, naming: .target,
         run: { state in
             if let queue = state.targetQueue {
@@ -45,7 +45,7 @@ extension Action {
 extension Need {
     fileprivate static let deletableExchange = Need { state in
         guard let name = state.targetExchange?.name, name.isEmpty || name.hasPrefix("amq.") else { return nil }
-        return "it belongs to the broker and cannot be deleted"
+        return "built-in exchanges cannot be deleted"
     }
 
     fileprivate static let notInternal = Need { state in
@@ -114,13 +114,13 @@ extension Mutation {
 extension BlastRadius {
     static func deleting(exchange: ExchangeInfo?, bindings: Int) -> BlastRadius {
         BlastRadius { age in
+            let count = bindings == 1 ? "1 binding" : "\(Figures.exact(bindings)) bindings"
             var sentences = [
-                bindings == 0
-                    ? "Nothing is bound to it (\(age))."
-                    : "\(bindings == 1 ? "1 binding" : "\(Figures.exact(bindings)) bindings") go with it (\(age))."
+                bindings == 0 ? "Nothing is bound to it (\(age))." : "\(count) will be deleted too (\(age))."
             ]
             if let rate = exchange?.publishIn?.rate, rate > 0 {
-                sentences.append("\(Figures.rate(rate))/s are published to it: their channels will be closed.")
+                sentences.append(
+                    "\(Figures.rate(rate))/s are published to it: the publishers' channels will be closed.")
             }
             return sentences
         }
@@ -160,7 +160,7 @@ extension Form {
             ], at: now
         ) { fields throws(Problem) in
             try check(key: fields[0].text, field: 0)
-            if exchange.name.isEmpty, fields[0].text.isEmpty { throw Problem(0, "the key names the queue") }
+            if exchange.name.isEmpty, fields[0].text.isEmpty { throw Problem(0, "enter the queue's name as the key") }
             if fields[3].text.utf8.count > 255 { throw Problem(3, "a content type has at most 255 bytes") }
             var properties: [String: JSONValue] = ["delivery_mode": .integer(fields[2].isOn ? 2 : 1)]
             if !fields[3].text.isEmpty { properties["content_type"] = .string(fields[3].text) }

@@ -7,9 +7,9 @@ enum ExchangeRows {
         .name("EXCHANGE", 20, "the exchange's name; the default one has none"),
         .text("TYPE", 8, 0, "how it routes: direct, fanout, topic, headers, or a plugin's type"),
         .text("FEAT", 6, 3, "D durable, A auto-delete, I internal, AE alternate exchange, + other arguments"),
-        .text("ALTERNATE", 16, 4, "where messages go that none of its bindings takes"),
+        .text("ALTERNATE", 16, 4, "the alternate exchange: gets the messages that match no binding"),
         .figure("IN/s", 6, 1, "messages published to it per second"),
-        .figure("OUT/s", 6, 2, "what they became per second: one for each queue each went to"),
+        .figure("OUT/s", 6, 2, "messages routed per second, counted once for each queue"),
         .figure("IN", 6, 5, "messages published to it so far"),
         .text("POLICY", 10, 6, "the policy that applies"),
     ]
@@ -30,8 +30,8 @@ enum ExchangeRows {
         row.add(text: exchange.policy ?? "")
         if isDropping {
             row.words =
-                "\(ref.name): \(Figures.rate(exchange.publishIn?.rate))/s are published here and reach no queue: they are "
-                + "dropped, or returned where the publisher asks for that."
+                "\(ref.name): \(Figures.rate(exchange.publishIn?.rate))/s are published here and reach no queue. "
+                + "They are dropped, or returned if they are mandatory."
             row.role = .warning
         } else {
             row.words = "\(ref.name): \(words(exchange))"
@@ -49,14 +49,14 @@ enum ExchangeRows {
     private static func words(_ exchange: ExchangeInfo) -> String {
         let how =
             switch exchange.type {
-            case "direct": "to what is bound with exactly the message's routing key"
-            case "fanout": "to everything bound, whatever the routing key"
-            case "topic": "to what is bound with a pattern of words the routing key matches"
-            case "headers": "to what is bound with arguments the message's headers match"
-            default: "in a way of its own"
+            case "direct": "to bindings whose key equals the routing key"
+            case "fanout": "to all bindings and ignores the routing key"
+            case "topic": "to bindings whose pattern matches the routing key"
+            case "headers": "to bindings whose arguments match the headers"
+            default: "by the rules of its plugin"
             }
-        if exchange.name.isEmpty { return "routes to the queue that the routing key names." }
-        let rest = exchange.alternateExchange.map { "; what nothing takes goes to \($0)" } ?? ""
+        if exchange.name.isEmpty { return "routes to the queue whose name is the routing key." }
+        let rest = exchange.alternateExchange.map { "; unroutable messages go to \($0)" } ?? ""
         return "routes \(how)\(rest)."
     }
 
@@ -84,7 +84,7 @@ extension ObjectDetail {
         add("to queues", exchange.publishOut, ExchangeRows.dropsAll(exchange) ? .warning : .text)
         add(arguments: exchange.arguments, "ARGUMENTS")
         guard let detail, detail.target == .exchange(exchange.id) else { return }
-        add(bindings: detail.outgoing, "BINDINGS FROM IT", .destination)
-        if !detail.incoming.isEmpty { add(bindings: detail.incoming, "BINDINGS TO IT", .source) }
+        add(bindings: detail.outgoing, "OUTGOING BINDINGS", .destination)
+        if !detail.incoming.isEmpty { add(bindings: detail.incoming, "INCOMING BINDINGS", .source) }
     }
 }

@@ -50,7 +50,7 @@ private func exchangeDetail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDe
     if ref.isTree {
         guard let exchanges, let detail, case .topology = detail.target else {
             return ObjectDetail(lines: [
-                .row(state.monitor.detail.error?.message ?? "asking for the bindings …", .dim, nil)
+                .row(state.monitor.detail.error?.message ?? "Loading the bindings …", .dim, nil)
             ])
         }
         return ObjectDetail(treeFrom: ref.root, exchanges, detail.outgoing)

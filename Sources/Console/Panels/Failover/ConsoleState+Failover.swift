@@ -5,8 +5,8 @@ import Terminal
 /// Injecting faults into a cluster, and watching it.
 extension ConsoleState {
     /// The timeline of the Failover panel at a size.
-    func failoverPicture(_ size: Size) -> FailoverTimeline {
-        failover.picture(monitor, width: FailoverView.cellCount(size))
+    func failoverTimeline(_ size: Size) -> FailoverTimeline {
+        failover.timeline(monitor, width: FailoverView.cellCount(size))
     }
 
     /// Nodes that are not up, each with the time since then if known: "warren2 down 7.0s", "rabbit@mq-2 down >12s".
@@ -45,23 +45,23 @@ extension ConsoleState {
     }
 
     /// Asks for confirmation of the action that repairs a node.
-    mutating func mend() -> [Effect] {
+    mutating func repair() -> [Effect] {
         let nodes = monitor.clusterNodes
         let links = (monitor.faults.value?.links ?? []).filter { $0.isCut || $0.slowMilliseconds > 0 }
-        let isHurt = { (name: String) in
+        let isFaulty = { (name: String) in
             nodes.contains { $0.name == name && !$0.isServing } || links.contains { $0.between.contains(name) }
         }
         var name = faultTarget
-        if panel == .failover, name.map({ !isHurt($0) }) ?? true { name = nodes.map(\.name).first(where: isHurt) }
+        if panel == .failover, name.map({ !isFaulty($0) }) ?? true { name = nodes.map(\.name).first(where: isFaulty) }
         guard let name, let node = nodes.first(where: { $0.name == name }) else {
-            receipt = .note("restart: every node is up and every link is whole")
+            receipt = .note("restart: all nodes are up and all links work")
             return []
         }
-        let isLinkHurt = links.contains { $0.between.contains(name) }
+        let hasFaultyLink = links.contains { $0.between.contains(name) }
         switch node.state {
         case .paused: return confirm(.inject(.node(name, .resume)))
         case .running, .draining, .minority, .starting:
-            return confirm(.inject(.node(name, isLinkHurt ? .heal : .restart)))
+            return confirm(.inject(.node(name, hasFaultyLink ? .heal : .restart)))
         case .crashed, .down: return confirm(.inject(.node(name, .restart)))
         }
     }
@@ -87,8 +87,8 @@ extension ConsoleState {
     /// Opens the Failover panel when the user confirms a fault. The panel never opens by itself: it would receive keys
     /// that were typed for another panel.
     mutating func showFailover(before fault: Fault) -> [Effect] {
-        guard !fault.mends else { return [] }
-        hurtHere.formUnion(fault.nodes)
+        guard !fault.isRepair else { return [] }
+        faultedNodes.formUnion(fault.nodes)
         return panel == .failover ? [] : show(.failover)
     }
 
@@ -103,16 +103,16 @@ extension ConsoleState {
         if (newest?.at ?? -.infinity) < announced { announcedLoss = newest?.at ?? -.infinity }
         guard let newest, past.shownTime == nil else { return }
         // The consequences of a node's loss arrive in later answers: update the receipt while it is on the screen.
-        guard newest.at > announced || (lossLine != nil && receipt == lossLine) else { return }
+        guard newest.at > announced || (lossReceipt != nil && receipt == lossReceipt) else { return }
         announcedLoss = newest.at
         guard panel != .failover else {
-            if receipt == lossLine { receipt = nil }
-            lossLine = nil
+            if receipt == lossReceipt { receipt = nil }
+            lossReceipt = nil
             return
         }
         let line = Receipt(outcome: .failed, text: "\(words(of: newest)): press \(keyName(of: .show(.failover)))")
         if line != receipt { receipt = line }
-        lossLine = line
+        lossReceipt = line
     }
 
     /// The text for a loss: the queues that it hit, or else the node.
@@ -135,10 +135,10 @@ extension ConsoleState {
         return "\(loss.cause.subject) \(loss.verb(state))"
     }
 
-    /// Who injected the fault behind an event; nil if it was not injected.
-    func culprit(of event: ClusterTimeline.Event) -> String? {
+    /// "by you" or "on purpose" for an event that a fault caused; nil for any other event.
+    func injector(of event: ClusterTimeline.Event) -> String? {
         guard event.isInjected else { return nil }
-        return hurtHere.contains(event.node) ? "by you" : "on purpose"
+        return faultedNodes.contains(event.node) ? "by you" : "on purpose"
     }
 
     // MARK: The panel
@@ -159,12 +159,12 @@ extension ConsoleState {
     }
 
     private mutating func moveOnFailover(_ action: Action) {
-        let picture = failoverPicture(size)
+        let timeline = failoverTimeline(size)
         let rows = FailoverView.shownRows(failover.rows(monitor), self)
-        let height = FailoverView.layout(self, size, picture, rows.count).events.count
+        let height = FailoverView.layout(self, size, timeline, rows.count).events.count
         // There are few queues, so the page keys move in the events.
         if action == .pageUp || action == .pageDown { failover.part = .events }
-        failover.move(by: action.step?.lines(height: height) ?? 0, monitor, events: picture.events, height: height)
+        failover.move(by: action.step?.lines(height: height) ?? 0, monitor, events: timeline.events, height: height)
     }
 
     /// Stops the timeline, continues it, or goes back or forward in it.
@@ -173,20 +173,20 @@ extension ConsoleState {
         switch action {
         case .past, .future:
             let moved = failover.step(action == .past ? -1 : 1, monitor, width: FailoverView.cellCount(size))
-            receipt = .note(moved ? keys : action == .past ? "nothing older is kept" : "this is now")
-        default: receipt = .note(failover.toggleFrozen(monitor) ? "this picture is kept; \(keys)" : "live again")
+            receipt = .note(moved ? keys : action == .past ? "No older data" : "Already live")
+        default: receipt = .note(failover.toggleFrozen(monitor) ? "Frozen. \(keys)" : "Live again")
         }
     }
 
     /// Opens the object of the selected event. For a loss it shows the timeline around it.
     private mutating func openEvent() -> [Effect] {
-        let events = failoverPicture(size).events
+        let events = failoverTimeline(size).events
         guard !events.isEmpty else { return [] }
         let event = events[failover.place(in: events)].event
         let recording = failover.frozen?.recording ?? monitor.recording
         if let loss = recording.losses.first(where: { $0.cause == event }) {
             failover.show(loss, monitor)
-            receipt = .note("the picture is around this loss; \(keyName(of: .pause)) live")
+            receipt = .note("Showing this failure. \(keyName(of: .pause)) live")
             return []
         }
         if let queue = event.queue { return open(.queue(QueueID(vhost: event.vhost ?? "/", name: queue))) }

@@ -5,14 +5,14 @@ import Terminal
 /// The events, one line each, with the time since the loss.
 enum FailoverEventsView {
     static func draw(
-        _ picture: FailoverTimeline, _ layout: FailoverLayout, _ state: ConsoleState, _ canvas: inout Canvas
+        _ timeline: FailoverTimeline, _ layout: FailoverLayout, _ state: ConsoleState, _ canvas: inout Canvas
     ) {
         let height = layout.events.count
         guard height > 0 else { return }
-        let events = picture.events
+        let events = timeline.events
         let isChosen = state.failover.part == .events && !state.isSnapshot
-        if !isChosen, !picture.isLive, events.count > height {
-            return drawEnds(picture, layout.events, state, &canvas)
+        if !isChosen, !timeline.isLive, events.count > height {
+            return drawEnds(timeline, layout.events, state, &canvas)
         }
         let selected = isChosen ? state.failover.place(in: events) : nil
         let top = isChosen ? state.failover.top(of: events, height: height) : 0
@@ -20,41 +20,41 @@ enum FailoverEventsView {
         for (place, event) in events.dropFirst(top).prefix(height).enumerated() {
             let row = layout.events.lowerBound + place
             if place == height - 1, hidden > 0, selected != top + place {
-                let word = picture.isLive ? "earlier" : "more"
+                let word = timeline.isLive ? "earlier" : "more"
                 canvas.put("  … and \(hidden + 1) \(word)", .dim, column: 1, row: row)
                 continue
             }
-            draw(event, picture, state, isSelected: selected == top + place, row: row, &canvas)
+            draw(event, timeline, state, isSelected: selected == top + place, row: row, &canvas)
         }
     }
 
     /// Draws the first and the last events if there is no room for those in between.
     private static func drawEnds(
-        _ picture: FailoverTimeline, _ rows: Range<Int>, _ state: ConsoleState, _ canvas: inout Canvas
+        _ timeline: FailoverTimeline, _ rows: Range<Int>, _ state: ConsoleState, _ canvas: inout Canvas
     ) {
-        let events = picture.events
+        let events = timeline.events
         let first = (rows.count - 1) / 2
         let last = rows.count > 2 ? rows.count - 1 - first : rows.count
         for (event, row) in zip(events.prefix(rows.count > 2 ? first : 0), rows) {
-            draw(event, picture, state, isSelected: false, row: row, &canvas)
+            draw(event, timeline, state, isSelected: false, row: row, &canvas)
         }
         for (event, row) in zip(events.suffix(last), rows.suffix(last)) {
-            draw(event, picture, state, isSelected: false, row: row, &canvas)
+            draw(event, timeline, state, isSelected: false, row: row, &canvas)
         }
         guard rows.count > 2 else { return }
         canvas.put("  … \(events.count - first - last) more", .dim, column: 1, row: rows.lowerBound + first)
     }
 
     private static func draw(
-        _ event: FailoverTimeline.EventLine, _ picture: FailoverTimeline, _ state: ConsoleState, isSelected: Bool,
+        _ event: FailoverTimeline.EventLine, _ timeline: FailoverTimeline, _ state: ConsoleState, isSelected: Bool,
         row: Int, _ canvas: inout Canvas
     ) {
         let width = canvas.size.columns
         let isNarrow = width < 60
         let offset =
             isNarrow
-            ? FailoverWords.offset(event.offset, precision: picture.precision)
-            : FailoverWords.offset(event, precision: picture.precision)
+            ? FailoverWords.offset(event.offset, precision: timeline.precision)
+            : FailoverWords.offset(event, precision: timeline.precision)
         if isSelected { canvas.put(">", .key, column: 0, row: row) }
         canvas.put(offset, .dim, endingAt: isNarrow ? 8 : 10, row: row)
         let start = isNarrow ? 9 : 11
@@ -62,7 +62,7 @@ enum FailoverEventsView {
         let names = state.nodeNames
         canvas.put(TextWidth.cutMiddle(names.fit(event.subject, room), room), .text, column: start, row: row)
         let column = start + room + 1
-        let person = width >= 100 ? state.culprit(of: event.event).map { " (\($0))" } ?? "" : ""
+        let person = width >= 100 ? state.injector(of: event.event).map { " (\($0))" } ?? "" : ""
         let left = max(1, width - column - 1)
         canvas.put(
             TextWidth.cutEnd(names.fit(event.text + person, left), left), event.event.kind.role, column: column,

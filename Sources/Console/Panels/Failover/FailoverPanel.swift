@@ -5,7 +5,7 @@ import Terminal
 extension Panel {
     /// The failover timeline of the cluster.
     public static let failover = Panel(
-        "failover", tab: "Failover", key: "7", summary: "how the cluster goes through the loss of a node",
+        "failover", tab: "Failover", key: "7", summary: "what happens when a node fails",
         resources: [.faults, .timeline, .leadership], freshness: failoverFreshness, refusal: failoverRefusal,
         write: writeFailover, draw: FailoverView.draw,
         actions: [.nextPane, .previousPane, .faultMenu, .restartNode, .watch, .probe],
@@ -13,7 +13,7 @@ extension Panel {
         perform: { $0.performOnFailover($1) },
         afterAnswer: { state in
             guard state.past.shownTime == nil else { return }
-            state.failover.arrive(state.monitor, width: FailoverView.cellCount(state.size))
+            state.failover.update(state.monitor, width: FailoverView.cellCount(state.size))
         },
         afterEvent: { state in
             state.followLoss()
@@ -25,7 +25,7 @@ private func failoverFreshness(_ state: ConsoleState) -> Freshness {
     let monitor = state.monitor
     var freshness =
         monitor.recordsTimeline ? Freshness(monitor.timeline) : Freshness(monitor.leadership)
-    // The panel itself says what is missing.
+    // The panel shows the error itself.
     freshness.error = nil
     freshness.isFrozen = state.failover.frozen != nil
     return freshness
@@ -58,7 +58,7 @@ struct FailoverPanel: Sendable {
         /// How far the window was moved, milliseconds; negative if earlier.
         var shift = 0.0
         /// Whether it froze automatically, after it had shown the whole loss: then a new loss unfreezes it.
-        var byItself: Bool
+        var isAutomatic: Bool
     }
 
     /// A queue that is watched, or could be.
@@ -80,7 +80,7 @@ struct FailoverPanel: Sendable {
     private var seenLoss: Double?
 
     /// The timeline to draw: the frozen one, or that of the current recording.
-    func picture(_ monitor: MonitorState, width: Int) -> FailoverTimeline {
+    func timeline(_ monitor: MonitorState, width: Int) -> FailoverTimeline {
         let recording = frozen?.recording ?? monitor.recording
         let newest = recording.losses.last
         let isLive = frozen.map { $0.loss == nil } ?? (newest == nil || newest?.at == seenLoss)
@@ -107,7 +107,7 @@ struct FailoverPanel: Sendable {
 
     /// Updates the panel from the monitor. A frozen timeline is continued; a moving one freezes once it has shown the
     /// whole loss.
-    mutating func arrive(_ monitor: MonitorState, width: Int) {
+    mutating func update(_ monitor: MonitorState, width: Int) {
         let recording = monitor.recording
         let rows = rows(monitor)
         if let selected = selection, !rows.contains(where: { $0.id == selected }) { selection = nil }
@@ -115,15 +115,16 @@ struct FailoverPanel: Sendable {
             frozen?.recording.follow(recording)
             // The clock went back: this is another cluster, or it restarted. The frozen timeline does not belong to it.
             if recording.now < (frozen?.recording.now ?? 0) { frozen = nil }
-            if let new = recording.losses.last, let old = frozen, old.byItself, new.at > (old.loss?.at ?? .infinity) {
+            if let new = recording.losses.last, let old = frozen, old.isAutomatic, new.at > (old.loss?.at ?? .infinity)
+            {
                 frozen = nil
             }
         }
         guard frozen == nil, let loss = recording.losses.last, loss.at != seenLoss else { return }
-        let picture = picture(monitor, width: width)
-        guard recording.now >= picture.window.end else { return }
-        if picture.hasRecovered || recording.now - loss.at > FailoverWindow.after {
-            frozen = Frozen(recording: recording, loss: loss, byItself: true)
+        let timeline = self.timeline(monitor, width: width)
+        guard recording.now >= timeline.window.end else { return }
+        if timeline.hasRecovered || recording.now - loss.at > FailoverWindow.after {
+            frozen = Frozen(recording: recording, loss: loss, isAutomatic: true)
         }
     }
 
@@ -143,7 +144,7 @@ struct FailoverPanel: Sendable {
     private mutating func freeze(_ monitor: MonitorState) {
         let newest = monitor.recording.losses.last
         frozen = Frozen(
-            recording: monitor.recording, loss: newest?.at == seenLoss ? nil : newest, byItself: false)
+            recording: monitor.recording, loss: newest?.at == seenLoss ? nil : newest, isAutomatic: false)
     }
 
     /// Moves the window by half its width, earlier or later; returns whether there is anything to show.
@@ -154,7 +155,7 @@ struct FailoverPanel: Sendable {
             freeze(monitor)
         }
         guard let now = frozen else { return false }
-        let window = picture(monitor, width: width).window
+        let window = timeline(monitor, width: width).window
         let shift = now.shift + Double(step) * window.cell * Double(max(1, window.count / 2))
         let moved = window.moved(by: shift - now.shift)
         guard moved.start < now.recording.now, moved.end > now.recording.now - FailoverPanel.reach else {
@@ -162,7 +163,7 @@ struct FailoverPanel: Sendable {
             return false
         }
         frozen?.shift = shift
-        frozen?.byItself = false
+        frozen?.isAutomatic = false
         return true
     }
 
@@ -172,7 +173,7 @@ struct FailoverPanel: Sendable {
     /// Shows a loss.
     mutating func show(_ loss: Loss, _ monitor: MonitorState) {
         let recording = frozen?.recording ?? monitor.recording
-        frozen = Frozen(recording: recording, loss: loss, byItself: false)
+        frozen = Frozen(recording: recording, loss: loss, isAutomatic: false)
     }
 
     // MARK: Moving
@@ -222,7 +223,7 @@ struct FailoverPanel: Sendable {
     func toggled(_ monitor: MonitorState) -> [QueueID]? {
         guard let id = target(monitor) else { return nil }
         if monitor.watched.contains(id) { return monitor.watched.filter { $0 != id } }
-        guard monitor.watchedByHand.count < ClusterTimeline.watchedMax else { return nil }
+        guard monitor.watchedByUser.count < ClusterTimeline.watchedMax else { return nil }
         return monitor.watched + [id]
     }
 }

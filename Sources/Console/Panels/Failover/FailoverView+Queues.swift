@@ -5,16 +5,16 @@ import Terminal
 /// The watched queues: the confirms in each cell, and the outage.
 extension FailoverView {
     static func drawQueueHead(
-        _ rows: [FailoverPanel.Row], hidden: Int, _ picture: FailoverTimeline, _ state: ConsoleState, row: Int,
+        _ rows: [FailoverPanel.Row], hidden: Int, _ timeline: FailoverTimeline, _ state: ConsoleState, row: Int,
         _ canvas: inout Canvas
     ) {
         let watched = rows.count(where: \.isWatched)
-        let measures = picture.queues.contains(where: \.isMeasured)
+        let measures = timeline.queues.contains(where: \.isMeasured)
         let isPolled = !state.monitor.recordsTimeline
         var text = "confirms of \(watched == rows.count ? "\(watched)" : "\(watched) of \(rows.count)") queues:"
-        if watched == 1, rows.count == 1 { text = "confirms of:" }
+        if watched == 1, rows.count == 1 { text = "confirms:" }
         if isPolled, !measures {
-            text = "leaders, seen every \(FailoverWords.span(picture.precision)); confirms are not measured here"
+            text = "leaders, polled every \(FailoverWords.span(timeline.precision)); confirms are not measured here"
         }
         var role = ThemeRole.header
         if let probe = state.monitor.probe {
@@ -26,7 +26,7 @@ extension FailoverView {
         }
         let width = canvas.size.columns - 2
         let pen = 1 + canvas.put(TextWidth.cutEnd(text, width), role, column: 1, row: row)
-        let keys = state.isSnapshot ? "" : "\(state.keyName(of: .watch)) watches"
+        let keys = state.isSnapshot ? "" : "\(state.keyName(of: .watch)): watch"
         let hint = hidden > 0 ? "\(hidden) not shown" : keys
         if pen + 2 + TextWidth.of(hint) < width {
             canvas.put(hint, .dim, endingAt: canvas.size.columns - 1, row: row)
@@ -34,38 +34,38 @@ extension FailoverView {
     }
 
     static func drawQueues(
-        _ rows: [FailoverPanel.Row], _ picture: FailoverTimeline, _ layout: FailoverLayout, _ state: ConsoleState,
+        _ rows: [FailoverPanel.Row], _ timeline: FailoverTimeline, _ layout: FailoverLayout, _ state: ConsoleState,
         _ canvas: inout Canvas
     ) {
         guard !rows.isEmpty else { return }
-        let selected = rows.firstIndex { $0.id == (state.failover.selection ?? picture.focus) }
+        let selected = rows.firstIndex { $0.id == (state.failover.selection ?? timeline.focus) }
         let top = Table.offset(
             previous: 0, selected: selected ?? 0, visible: max(1, layout.queues.count / layout.queueHeight),
             count: rows.count)
         let height = layout.queueHeight
         let lines = stride(from: layout.queues.lowerBound + height - 1, to: layout.queues.upperBound, by: height)
         for (row, line) in zip(rows.dropFirst(top), lines) {
-            let isSelected = row.id == (state.failover.selection ?? picture.focus)
-            draw(row, isSelected: isSelected, picture, layout, state, row: line, &canvas)
+            let isSelected = row.id == (state.failover.selection ?? timeline.focus)
+            draw(row, isSelected: isSelected, timeline, layout, state, row: line, &canvas)
         }
     }
 
     private static func draw(
-        _ row: FailoverPanel.Row, isSelected: Bool, _ picture: FailoverTimeline, _ layout: FailoverLayout,
+        _ row: FailoverPanel.Row, isSelected: Bool, _ timeline: FailoverTimeline, _ layout: FailoverLayout,
         _ state: ConsoleState, row line: Int, _ canvas: inout Canvas
     ) {
         if isSelected, !state.isSnapshot {
             canvas.put(state.failover.part == .queues ? ">" : " ", .key, column: 0, row: line)
         }
         drawName(row, isSelected: isSelected && !state.isSnapshot, layout, row: line, &canvas)
-        guard let seen = picture.queues.first(where: { $0.id == row.id }) else {
+        guard let seen = timeline.queues.first(where: { $0.id == row.id }) else {
             let text = row.isWatched ? "waiting for the first answer …" : "not watched"
             canvas.put(
                 TextWidth.cutEnd(text, layout.cells.count), .dim, column: layout.cells.lowerBound, row: line)
             return
         }
         drawCells(seen, layout, state, row: line, &canvas)
-        let (word, role) = word(seen, picture)
+        let (word, role) = word(seen, timeline)
         canvas.put(word, state.showsOldFigures ? .stale : role, endingAt: layout.words.upperBound, row: line)
     }
 
@@ -131,29 +131,29 @@ extension FailoverView {
     }
 
     private static func word(
-        _ seen: FailoverTimeline.QueueLine, _ picture: FailoverTimeline
+        _ seen: FailoverTimeline.QueueLine, _ timeline: FailoverTimeline
     ) -> (String, ThemeRole) {
         guard seen.isMeasured else { return FailoverWords.leadership(seen) }
-        if picture.isLive, seen.outage.isOver {
+        if timeline.isLive, seen.outage.isOver {
             // Confirms per second, over the time that is shown.
             let known = seen.confirms.compactMap { $0 }
             guard !known.isEmpty else { return (Figures.notProvided, .dim) }
-            let seconds = Double(known.count) * picture.window.cell / 1_000
+            let seconds = Double(known.count) * timeline.window.cell / 1_000
             return (Figures.rate(known.reduce(0.0) { $0 + Double($1) } / seconds) + "/s", .text)
         }
-        return FailoverWords.outage(seen, picture)
+        return FailoverWords.outage(seen, timeline)
     }
 
     static func drawLegend(
-        _ picture: FailoverTimeline, _ layout: FailoverLayout, _ state: ConsoleState, row: Int, _ canvas: inout Canvas
+        _ timeline: FailoverTimeline, _ layout: FailoverLayout, _ state: ConsoleState, row: Int, _ canvas: inout Canvas
     ) {
-        let focus = picture.focus.map { TextWidth.cutMiddle($0.name, 18) } ?? "nothing"
+        let focus = timeline.focus.map { TextWidth.cutMiddle($0.name, 18) } ?? "nothing"
         let isMeasured = state.monitor.recordsTimeline
         let gap =
             isMeasured
             ? canvas.size.columns < 110
-                ? "nothing confirmed" : "nothing confirmed: last confirm before to first confirm after"
-            : "perhaps no leader"
+                ? "nothing confirmed" : "outage: from the last confirm to the next one"
+            : "possibly no leader"
         let pieces: [(String, ThemeRole, String)] = [
             (String(gapSign(state.glyphs)), .warning, gap), ("█", .good, "leads \(focus)"), ("▒", .text, "follows"),
             ("×", .critical, "down"), ("/", .critical, "cut off"), ("!", .critical, "minority"),

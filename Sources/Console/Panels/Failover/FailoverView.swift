@@ -14,31 +14,31 @@ enum FailoverView {
         }
         let rows = state.failover.rows(state.monitor)
         let shown = shownRows(rows, state)
-        let picture = state.failoverPicture(canvas.size)
-        let layout = layout(state, canvas.size, picture, shown.count)
-        drawHeader(picture, state, row: layout.header, &canvas)
-        if let row = layout.ruler { drawRuler(picture, layout, row: row, &canvas) }
-        for (lane, row) in zip(picture.lanes, layout.lanes) {
-            drawLane(lane, picture, layout, state, row: row, &canvas)
+        let timeline = state.failoverTimeline(canvas.size)
+        let layout = layout(state, canvas.size, timeline, shown.count)
+        drawHeader(timeline, state, row: layout.header, &canvas)
+        if let row = layout.ruler { drawRuler(timeline, layout, row: row, &canvas) }
+        for (lane, row) in zip(timeline.lanes, layout.lanes) {
+            drawLane(lane, timeline, layout, state, row: row, &canvas)
         }
         if let row = layout.queueHead {
             let hidden = shown.count - layout.queues.count / layout.queueHeight
-            drawQueueHead(rows, hidden: hidden, picture, state, row: row, &canvas)
+            drawQueueHead(rows, hidden: hidden, timeline, state, row: row, &canvas)
         }
-        drawQueues(shown, picture, layout, state, &canvas)
-        if let row = layout.legend { drawLegend(picture, layout, state, row: row, &canvas) }
+        drawQueues(shown, timeline, layout, state, &canvas)
+        if let row = layout.legend { drawLegend(timeline, layout, state, row: row, &canvas) }
         if let row = layout.rule { canvas.rule(row: row) }
-        FailoverEventsView.draw(picture, layout, state, &canvas)
+        FailoverEventsView.draw(timeline, layout, state, &canvas)
         drawSafe(state, rows: layout.safe, &canvas)
     }
 
     /// The layout at a size.
     static func layout(
-        _ state: ConsoleState, _ size: Size, _ picture: FailoverTimeline, _ queues: Int
+        _ state: ConsoleState, _ size: Size, _ timeline: FailoverTimeline, _ queues: Int
     ) -> FailoverLayout {
         let safe = TextWidth.wrap(StillSafe(state.monitor.recording).shortSentence, size.columns - 2, limit: 2)
         return FailoverLayout(
-            size, nodes: picture.lanes.count, queues: queues, events: picture.events.count, safe: max(1, safe.count))
+            size, nodes: timeline.lanes.count, queues: queues, events: timeline.events.count, safe: max(1, safe.count))
     }
 
     /// How many cells fit at a size.
@@ -56,15 +56,15 @@ enum FailoverView {
     // MARK: Header and safety
 
     private static func drawHeader(
-        _ picture: FailoverTimeline, _ state: ConsoleState, row: Int, _ canvas: inout Canvas
+        _ timeline: FailoverTimeline, _ state: ConsoleState, row: Int, _ canvas: inout Canvas
     ) {
         let width = canvas.size.columns - 2
         var pieces: [(String, ThemeRole)] = []
-        if let loss = picture.loss {
+        if let loss = timeline.loss {
             let node = loss.cause.kind == .leaderLost ? loss.cause.subject : loss.cause.node
             let now = state.monitor.recording.nodes.first { $0.name == node }?.state
-            let clock = FailoverWords.clock(of: loss, picture, offset: state.settings.utcOffset)
-            let person = state.culprit(of: loss.cause).map { " " + $0 } ?? ""
+            let clock = FailoverWords.clock(of: loss, timeline, offset: state.settings.utcOffset)
+            let person = state.injector(of: loss.cause).map { " " + $0 } ?? ""
             let room = max(8, width - 60)
             pieces.append(
                 (
@@ -74,14 +74,14 @@ enum FailoverView {
         } else if let problem = state.problem ?? state.monitor.timeline.error?.message {
             canvas.put(TextWidth.cutEnd(problem, width), .critical, column: 1, row: row)
             return
-        } else if let standstill = standstill(state) {
-            canvas.put(TextWidth.cutEnd(standstill, width), .critical, column: 1, row: row)
+        } else if let earlierFailure = earlierFailure(state) {
+            canvas.put(TextWidth.cutEnd(earlierFailure, width), .critical, column: 1, row: row)
             return
         } else {
-            canvas.put(TextWidth.cutEnd(calm(state), width), .text, column: 1, row: row)
+            canvas.put(TextWidth.cutEnd(idleText(state), width), .text, column: 1, row: row)
             return
         }
-        let clients = picture.clients
+        let clients = timeline.clients
         pieces.append(("confirmed \(clients.map { Figures.exact($0.confirmed) } ?? Figures.notProvided)", .text))
         let lost = clients?.lost
         pieces.append(
@@ -104,24 +104,24 @@ enum FailoverView {
     }
 
     /// Names the nodes, or else the queues, that were down before the first poll.
-    private static func standstill(_ state: ConsoleState) -> String? {
+    private static func earlierFailure(_ state: ConsoleState) -> String? {
         let nodes = state.monitor.clusterNodes.filter { !$0.isServing }.map(\.name)
         let queues = state.monitor.recording.queues.filter { $0.leader == nil }.map(\.id.name)
         guard let first = nodes.first ?? queues.first else { return nil }
         let count = (nodes.isEmpty ? queues : nodes).count
         let subject = count == 1 ? "\(first) is" : "\(first) and \(count - 1) more are"
-        return "\(subject) down since before the first look."
+        return "\(subject) down since before the console started."
     }
 
     /// The text before anything has happened.
-    private static func calm(_ state: ConsoleState) -> String {
-        guard !state.monitor.recording.nodes.isEmpty else { return "Nothing is known of the cluster yet." }
+    private static func idleText(_ state: ConsoleState) -> String {
+        guard !state.monitor.recording.nodes.isEmpty else { return "No data about the cluster yet." }
         guard state.monitor.injectsFaults else {
-            return "All nodes are up. A leader that is lost shows here as it is seen."
+            return "All nodes are up. If a queue loses its leader, this panel shows it."
         }
         let keys = "press \(state.keyName(of: .faultMenu)) to crash, pause or cut off a node"
-        return state.refusal(of: .faultMenu).map { "Nothing has happened. Faults: \($0)" }
-            ?? "Nothing has happened: \(keys)."
+        return state.refusal(of: .faultMenu).map { "No failure so far. Faults: \($0)" }
+            ?? "No failure so far: \(keys)."
     }
 
     private static func drawSafe(_ state: ConsoleState, rows: Range<Int>, _ canvas: inout Canvas) {
@@ -140,15 +140,15 @@ enum FailoverView {
     // MARK: Time
 
     private static func drawRuler(
-        _ picture: FailoverTimeline, _ layout: FailoverLayout, row: Int, _ canvas: inout Canvas
+        _ timeline: FailoverTimeline, _ layout: FailoverLayout, row: Int, _ canvas: inout Canvas
     ) {
-        let window = picture.window
+        let window = timeline.window
         canvas.put(
             TextWidth.cutEnd("\(cellWidth(window.cell))/cell", layout.label.count), .dim,
             column: layout.label.lowerBound,
             row: row)
-        let isMeasured = picture.queues.contains(where: \.isMeasured)
-        let title = isMeasured ? picture.isLive ? "CONFIRMS" : "OUTAGE" : picture.isLive ? "LEADER" : "NO LEADER"
+        let isMeasured = timeline.queues.contains(where: \.isMeasured)
+        let title = isMeasured ? timeline.isLive ? "CONFIRMS" : "OUTAGE" : timeline.isLive ? "LEADER" : "NO LEADER"
         canvas.put(title, .header, endingAt: layout.words.upperBound, row: row)
         // Keep the labels ten cells apart.
         let apart = 10.0 * window.cell
@@ -158,7 +158,7 @@ enum FailoverView {
         var tick = (((window.start - window.origin) / step).rounded(.up)) * step
         while tick <= window.end - window.origin {
             let place = Int(((window.origin + tick - window.start) / window.cell).rounded(.down))
-            let text = label(tick, isLive: picture.isLive)
+            let text = label(tick, isLive: timeline.isLive)
             let column = min(layout.cells.lowerBound + place, layout.cells.upperBound - TextWidth.of(text))
             if column >= max(end, layout.cells.lowerBound) {
                 end = column + canvas.put(text, tick == 0 ? .header : .dim, column: column, row: row) + 1
@@ -179,7 +179,7 @@ enum FailoverView {
     }
 
     private static func drawLane(
-        _ lane: NodeLane, _ picture: FailoverTimeline, _ layout: FailoverLayout, _ state: ConsoleState, row: Int,
+        _ lane: NodeLane, _ timeline: FailoverTimeline, _ layout: FailoverLayout, _ state: ConsoleState, row: Int,
         _ canvas: inout Canvas
     ) {
         let isOld = state.showsOldFigures
@@ -194,7 +194,7 @@ enum FailoverView {
             let (sign, role) = phase.look(isFirst: before.map { $0 != phase } ?? false)
             canvas.put(String(sign), role, column: layout.cells.lowerBound + place, row: row)
         }
-        let (word, role) = FailoverWords.lane(lane, hasFocus: picture.focus != nil)
+        let (word, role) = FailoverWords.lane(lane, hasFocus: timeline.focus != nil)
         canvas.put(word, isOld ? .stale : role, endingAt: layout.words.upperBound, row: row)
     }
 }

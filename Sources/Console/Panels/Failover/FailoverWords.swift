@@ -37,11 +37,11 @@ enum FailoverWords {
     }
 
     /// The time of a loss: "11:02:14.000", or "between 11:02:12 and 11:02:14" if it is not known better.
-    static func clock(of loss: Loss, _ picture: FailoverTimeline, offset: Duration) -> String {
-        guard loss.earliest < loss.at else { return clock(picture.wallClock, offset: offset) }
+    static func clock(of loss: Loss, _ timeline: FailoverTimeline, offset: Duration) -> String {
+        guard loss.earliest < loss.at else { return clock(timeline.wallClock, offset: offset) }
         // Whole seconds: the first rounded down, the last up.
-        let first = (picture.wallClock - (loss.at - loss.earliest) / 1_000).rounded(.down)
-        let last = picture.wallClock.rounded(.up)
+        let first = (timeline.wallClock - (loss.at - loss.earliest) / 1_000).rounded(.down)
+        let last = timeline.wallClock.rounded(.up)
         return "between \(clock(first, offset: offset).prefix(8)) and \(clock(last, offset: offset).prefix(8))"
     }
 
@@ -59,7 +59,7 @@ enum FailoverWords {
     }
 
     /// The outage of a queue, for the column at the right, and its colour.
-    static func outage(_ line: FailoverTimeline.QueueLine, _ picture: FailoverTimeline) -> (String, ThemeRole) {
+    static func outage(_ line: FailoverTimeline.QueueLine, _ timeline: FailoverTimeline) -> (String, ThemeRole) {
         switch line.outage {
         case .ended(let from, let to): (span(to - from), .warning)
         case .lasting(let from, let to): (lasting(to - from), .critical)

@@ -6,7 +6,7 @@ import Terminal
 extension Action {
     static let faultMenu = Action(
         name: "fault", defaultKeys: ["f"], label: "fault",
-        description: "hurt a node or a link on purpose: crash, power loss, pause, isolate, cut, slow",
+        description: "inject a fault: crash, power loss, pause, isolate, cut, slow",
         group: .change, isDangerous: true, needs: [.faults], footerRank: 1,
         run: { state in
             if let menu = FaultMenu(state.monitor, node: state.faultTarget) {
@@ -19,15 +19,15 @@ extension Action {
 
     static let restartNode = Action(
         name: "restart", defaultKeys: ["r"], label: "restart",
-        description: "restart a node that is down, let one go on, heal one that is cut off",
+        description: "repair a node: restart, resume or heal it",
         group: .change, isDangerous: true, needs: [.faults], footerRank: 2, naming: .target,
-        run: { $0.mend() })
+        run: { $0.repair() })
 }
 
 extension Need {
     fileprivate static let faults = Need.endpoint { endpoint, _ in
         endpoint.injectsFaults
-            ? nil : "only Warren's own cluster can be hurt on purpose (warren demo, or serve with --faults)"
+            ? nil : "only Warren's own cluster supports faults (warren demo, or serve --faults)"
     }
 }
 

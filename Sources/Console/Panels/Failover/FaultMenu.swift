@@ -27,11 +27,11 @@ struct FaultMenu: Sendable {
         guard !nodes.isEmpty else { return nil }
         links = monitor.faults.value?.links ?? []
         place = nodes.firstIndex { $0.name == node } ?? nodes.firstIndex { !$0.isServing } ?? 0
-        restCursor()
+        selectFirstPossible()
     }
 
     /// Moves the cursor to the first fault that is possible.
-    private mutating func restCursor() { cursor = choices.firstIndex { $0.reason == nil } ?? 0 }
+    private mutating func selectFirstPossible() { cursor = choices.firstIndex { $0.reason == nil } ?? 0 }
 
     var node: ClusterNode { nodes[place] }
     var title: String { "Fault: ‹ \(node.name) ›  \(node.state.rawValue)" }
@@ -39,7 +39,7 @@ struct FaultMenu: Sendable {
     /// Goes to another node.
     mutating func turn(_ step: Int) {
         place = (place + step + nodes.count) % nodes.count
-        restCursor()
+        selectFirstPossible()
     }
 
     mutating func move(_ step: Int) { cursor = (cursor + step + choices.count) % choices.count }
@@ -50,29 +50,29 @@ struct FaultMenu: Sendable {
         let isDown = node.state == .crashed || node.state == .down
         let isPaused = node.state == .paused
         let down = isDown ? "it is down" : nil
-        let hurtLinks = links.filter { $0.between.contains(name) && ($0.isCut || $0.slowMilliseconds > 0) }
+        let faultyLinks = links.filter { $0.between.contains(name) && ($0.isCut || $0.slowMilliseconds > 0) }
         let others = nodes.filter { $0.name != name }.map(\.name)
         let alone = others.isEmpty ? "there is no other node" : nil
         var choices = [
-            Choice(key: "c", words: "crash: its process dies", fault: .node(name, .crash), reason: down),
+            Choice(key: "c", words: "crash: kill the process", fault: .node(name, .crash), reason: down),
             Choice(
-                key: "w", words: "power loss: all that was not synced is gone too", fault: .node(name, .powerLoss),
+                key: "w", words: "power loss: crash and lose unsynced data", fault: .node(name, .powerLoss),
                 reason: down),
             Choice(
-                key: "p", words: "pause: it stands still, as under SIGSTOP", fault: .node(name, .pause),
+                key: "p", words: "pause: freeze the process", fault: .node(name, .pause),
                 reason: down ?? (isPaused ? "it is paused" : nil)),
             Choice(
-                key: "u", words: "resume: it goes on", fault: .node(name, .resume),
+                key: "u", words: "resume: unfreeze the process", fault: .node(name, .resume),
                 reason: isPaused ? nil : "it is not paused"),
             Choice(key: "i", words: "isolate: cut all its links", fault: .node(name, .isolate), reason: down ?? alone),
             Choice(
-                key: "h", words: "heal: all its links whole again", fault: .node(name, .heal),
-                reason: hurtLinks.isEmpty ? "its links are whole" : nil),
+                key: "h", words: "heal: repair all its links", fault: .node(name, .heal),
+                reason: faultyLinks.isEmpty ? "its links are ok" : nil),
             Choice(key: "r", words: "restart", fault: .node(name, .restart)),
         ]
         // Keys of rows: 1, 2 … cut the link to the first, second … other node; 5, 6 … slow it.
         for (place, other) in others.prefix(Self.cutKeys.count).enumerated() {
-            let link = hurtLinks.first { $0.between.contains(other) }
+            let link = faultyLinks.first { $0.between.contains(other) }
             let isCut = link?.isCut == true
             choices.append(
                 Choice(
@@ -80,7 +80,7 @@ struct FaultMenu: Sendable {
                     fault: .link(name, other, isCut ? .heal : .cut), reason: isCut ? nil : down))
         }
         for (place, other) in others.prefix(Self.slowKeys.count).enumerated() {
-            let link = hurtLinks.first { $0.between.contains(other) }
+            let link = faultyLinks.first { $0.between.contains(other) }
             let isSlow = (link?.slowMilliseconds ?? 0) > 0
             let words =
                 isSlow ? "heal the link to \(other)" : "slow the link to \(other) by \(LinkFault.slowMilliseconds) ms"

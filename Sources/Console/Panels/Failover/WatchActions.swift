@@ -6,11 +6,11 @@ import Terminal
 extension Action {
     static let watch = Action(
         name: "watch", defaultKeys: [" "], label: "watch queue",
-        description: "watch the selected queue, or watch it no more; at most ten",
+        description: "watch or unwatch the selected queue; at most ten",
         group: .list, needsSelection: true, footerRank: 3,
         run: { state in
             guard let queues = state.failover.toggled(state.monitor) else {
-                state.receipt = .note("watch: at most \(ClusterTimeline.watchedMax) queues; take one away first")
+                state.receipt = .note("watch: at most \(ClusterTimeline.watchedMax) queues; unwatch one first")
                 return []
             }
             if let id = state.failover.target(state.monitor) { state.failover.select(id) }
@@ -19,7 +19,7 @@ extension Action {
 
     static let probe = Action(
         name: "probe", defaultKeys: ["p"], label: "probe",
-        description: "measure confirms: publish to a canary queue, or stop doing so",
+        description: "start or stop measuring confirms with a test queue",
         group: .change, isDangerous: true, needs: [.probe], footerRank: 4,
         run: { state in
             if let probe = state.monitor.probe, !probe.hasEnded { return state.confirm(.stopProbe(probe.queue)) }
@@ -30,7 +30,7 @@ extension Action {
 
 extension Need {
     fileprivate static let probe = Need.endpoint { endpoint, state in
-        if endpoint.recordsTimeline { return "the confirms of every watched queue are recorded here already" }
+        if endpoint.recordsTimeline { return "not needed: this broker records confirms itself" }
         return state.settings.canary == nil ? "no AMQP address is known; name one with --amqp" : nil
     }
 }
@@ -56,7 +56,7 @@ extension Mutation {
         Mutation(
             words: Words(verb: "stop", inProgress: "Stopping the probe", noun: "probe", title: queue.name),
             target: queue,
-            readBlastRadius: { _ in BlastRadius { _ in ["Nothing more is published, and its queue is deleted."] } },
+            readBlastRadius: { _ in BlastRadius { _ in ["The probe stops publishing, and its queue is deleted."] } },
             perform: { context in
                 await context.monitor.probe(nil, on: nil)
                 return .accepted
@@ -68,8 +68,8 @@ extension BlastRadius {
     static let startingProbe = BlastRadius { _ in
         [
             "A quorum queue of this name is declared, and 100 small persistent messages a second are published to it "
-                + "with confirms; it keeps one of them.",
-            "It is deleted when the probe stops or the console is left.",
+                + "with confirms. The queue keeps only one message.",
+            "The queue is deleted when the probe stops or the console quits.",
         ]
     }
 }

@@ -56,25 +56,25 @@ struct ClusterReading: Hashable, Sendable {
         let impact = FaultImpact(of: fault, queues: queues, nodes: nodes, links: links)
         var sentences: [String] = []
         if impact.stopsCluster {
-            sentences.append("No majority of the nodes is left: everything replicated stands still until one is back.")
+            sentences.append("The cluster loses its majority: all replicated queues stop until a node is back.")
         }
         func add(_ queues: [QueueID], _ one: String, _ many: String) {
             if !queues.isEmpty { sentences.append(Self.list(queues) + " " + (queues.count == 1 ? one : many)) }
         }
         add(
-            impact.losesMajority, "loses its majority and stops; what was confirmed is kept.",
-            "lose their majority and stop; what was confirmed is kept.")
+            impact.losesMajority, "loses its majority and stops; confirmed messages are kept.",
+            "lose their majority and stop; confirmed messages are kept.")
         add(
             impact.losesLeader, "loses its leader; another member takes over.",
             "lose their leaders; other members take over.")
         add(
-            impact.unavailable, "lives there alone and cannot be reached until it is back.",
-            "live there alone and cannot be reached until it is back.")
+            impact.unavailable, "has no replica and is unavailable until the node is back.",
+            "have no replicas and are unavailable until the node is back.")
         if impact.isHarmless {
-            sentences.append(fault.mends ? fault.mending : "No queue stops and none loses its leader.")
+            sentences.append(fault.isRepair ? fault.repairSentence : "No queue stops and none loses its leader.")
         }
         if case .node(_, .powerLoss) = fault {
-            sentences.append("What was not synced to disk is gone; what was confirmed was synced.")
+            sentences.append("Data that was not synced to disk is lost. Confirmed messages were synced.")
         }
         if case .link(_, _, .slow) = fault {
             sentences.append("Confirms that need both nodes take \(LinkFault.slowMilliseconds) ms longer each way.")
@@ -88,8 +88,8 @@ struct ClusterReading: Hashable, Sendable {
         let leaders = queues.filter { $0.type == "quorum" }.compactMap(\.leader)
         let counts = nodes.filter(\.isServing).map { node in "\(node.name) \(leaders.count { $0 == node.name })" }
         return [
-            "Quorum queues led now: " + counts.joined(separator: ", ") + ".",
-            "Leaders move until each node leads as many as the others; a queue confirms nothing for the moment in which its"
+            "Leaders of quorum queues: " + counts.joined(separator: ", ") + ".",
+            "Leaders move until all nodes lead equally many. A queue's confirms pause while its"
                 + " leader moves. Nothing is lost.", readSentence(age),
         ]
     }
@@ -97,8 +97,8 @@ struct ClusterReading: Hashable, Sendable {
     private func readSentence(_ age: String) -> String {
         let scope =
             queues.count < queueCount
-            ? " of the \(Figures.exact(queues.count)) of \(Figures.exact(queueCount)) queues that were read," : ""
-        return "This is\(scope) \(age)."
+            ? " covers \(Figures.exact(queues.count)) of \(Figures.exact(queueCount)) queues and" : ""
+        return "This data\(scope) is \(age)."
     }
 
     private static func list(_ queues: [QueueID]) -> String {
@@ -117,19 +117,19 @@ extension Fault {
     }
 
     /// Whether it repairs something instead of breaking it.
-    var mends: Bool {
+    var isRepair: Bool {
         switch self {
         case .node(_, .resume), .node(_, .heal), .node(_, .restart), .link(_, _, .heal): true
         default: false
         }
     }
 
-    /// What the repair does.
-    fileprivate var mending: String {
+    /// The effect of the repair, as a sentence.
+    fileprivate var repairSentence: String {
         switch self {
-        case .node(_, .restart): "It starts again, catches up with the others, and then takes clients."
-        case .node(_, .resume): "It goes on and catches up with the others."
-        default: "The links are whole again and at full speed; what lies behind catches up."
+        case .node(_, .restart): "The node starts, catches up with the others, and then accepts clients."
+        case .node(_, .resume): "The node continues and catches up with the others."
+        default: "The links work again at full speed, and the followers catch up."
         }
     }
 }

@@ -62,7 +62,7 @@ struct NodeContext: Hashable, Sendable {
     func lag(of node: String) -> Int? { lags[node] }
 
     /// Its links that are cut or slow, as text; empty if there are none, nil if that is unknown.
-    func hurtLinks(of node: String) -> [String]? {
+    func faultyLinks(of node: String) -> [String]? {
         faults.map { links in
             links.filter { $0.between.contains(node) && ($0.isCut || $0.slowMilliseconds > 0) }.map { link in
                 let other = link.between.first { $0 != node } ?? node

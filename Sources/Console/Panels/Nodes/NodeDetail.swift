@@ -16,11 +16,11 @@ extension ObjectDetail {
         add("follows queues", roles.map { Figures.exact($0.followers) + scope })
         add("mirrors", roles.map { "\(Figures.exact($0.mirrors)), \(Figures.exact($0.inSync)) in sync\(scope)" })
         add(
-            "behind its leaders",
+            "replication lag",
             context.lag(of: node.name).map { $0 == 1 ? "1 entry" : "\(Figures.exact($0)) entries" })
-        let links = context.hurtLinks(of: node.name)
+        let links = context.faultyLinks(of: node.name)
         add(
-            "links", links.map { $0.isEmpty ? "whole" : $0.joined(separator: ", ") },
+            "links", links.map { $0.isEmpty ? "ok" : $0.joined(separator: ", ") },
             links?.isEmpty == false ? .critical : .text)
         add(
             "partitioned from", node.partitions.isEmpty ? "none" : node.partitions.joined(separator: ", "),

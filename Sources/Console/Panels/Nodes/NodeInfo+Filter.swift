@@ -4,7 +4,7 @@ extension NodeInfo: Filterable {
     var filterName: String { name }
 
     static let filterFields: [FilterField<NodeInfo>] = [
-        .text("name", "the node's name, whole", \.name),
+        .text("name", "the node's full name", \.name),
         .text("type", "disc or ram", \.type),
         .flag("running", "whether it is up", \.running),
         .bytes("memory", "memory in use", \.memUsed),
@@ -15,6 +15,6 @@ extension NodeInfo: Filterable {
         .count("uptime", "seconds since it started") { $0.uptime.map { $0 / 1000 } },
         .flag("memory-alarm", "whether publishers are blocked for memory", \.memAlarm),
         .flag("disk-alarm", "whether publishers are blocked for disk space", \.diskFreeAlarm),
-        .count("partitions", "nodes it does not see") { $0.partitions.count },
+        .count("partitions", "nodes that it cannot reach") { $0.partitions.count },
     ]
 }

@@ -45,6 +45,6 @@ enum NodeLinksView {
         guard let link else { return (Figures.notProvided, .dim) }
         if link.isCut { return ("CUT", .critical) }
         if link.slowMilliseconds > 0 { return ("slow +\(link.slowMilliseconds) ms", .warning) }
-        return ("whole", .good)
+        return ("ok", .good)
     }
 }

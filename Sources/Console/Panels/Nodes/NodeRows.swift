@@ -7,14 +7,14 @@ enum NodeRows {
     static let columns: [ObjectColumn] = [
         .name("NODE", 16, "the node's name"),
         .text("STATE", 8, 0, "running, draining (maintenance), starting, minority, paused, crashed, or down"),
-        .figure("LEADERS", 7, 1, "queues that it leads, or that live on it; of those loaded"),
-        .figure("FOLLOWERS", 9, 2, "replicated queues of which it holds a member behind another leader"),
-        .figure("MIRRORS", 7, 3, "mirrors of mirrored queues that it holds; in sync of all, where some are not"),
+        .figure("LEADERS", 7, 1, "loaded queues that it leads or stores"),
+        .figure("FOLLOWERS", 9, 2, "replicated queues in which it is a follower"),
+        .figure("MIRRORS", 7, 3, "its mirrors; in sync/all if some are not in sync"),
         .figure("LAG", 5, 5, "entries of the watched quorum queues that it has not written yet"),
-        .text("LINKS", 14, 4, "whole, or which of its links are cut or slow"),
+        .text("LINKS", 14, 4, "ok, or its links that are cut or slow"),
         .figure("MEM/LIMIT", 12, 2, "memory in use and the limit above which publishers are blocked"),
-        .text("", 6, 8, "memory in use, drawn"),
-        .figure("DISK", 6, 6, "free space where the data lies"),
+        .text("", 6, 8, "memory in use, as a bar"),
+        .figure("DISK", 6, 6, "free space on its data disk"),
         .figure("UP", 5, 7, "time since it started"),
         .figure("FD%", 4, 9, "file descriptors in use"),
         .figure("SOCK", 5, 10, "sockets in use"),
@@ -31,8 +31,8 @@ enum NodeRows {
         var row = ObjectRow(.node(node.name))
         row.add(text: node.name)
         let state = context.state(of: node)
-        let isHurt = state.map { $0 != .running && $0 != .draining } ?? false
-        row.add(text: state?.rawValue, isHurt ? .critical : .text)
+        let isFaulty = state.map { $0 != .running && $0 != .draining } ?? false
+        row.add(text: state?.rawValue, isFaulty ? .critical : .text)
         let roles = context.roles(of: node.name)
         row.add(roles.map { count($0.leaders, context) } ?? Figures.notProvided, by: roles.map { Double($0.leaders) })
         row.add(
@@ -42,9 +42,9 @@ enum NodeRows {
             roles.map { isBehind ? "\($0.inSync)/\($0.mirrors)" : count($0.mirrors, context) } ?? Figures.notProvided,
             by: roles.map { Double($0.mirrors) }, isBehind ? .warning : .text)
         row.add(count: context.lag(of: node.name))
-        let links = context.hurtLinks(of: node.name)
+        let links = context.faultyLinks(of: node.name)
         row.add(
-            text: links.map { $0.isEmpty ? "whole" : $0.joined(separator: ", ") },
+            text: links.map { $0.isEmpty ? "ok" : $0.joined(separator: ", ") },
             links?.isEmpty == false ? .critical : .text)
         row.add("\(Figures.bytes(node.memUsed))/\(Figures.bytes(node.memLimit))", by: node.memUsed.map(Double.init))
         row.add(text: share(node).map { Bar.text($0, width: 6) } ?? "")
@@ -58,7 +58,7 @@ enum NodeRows {
         let alarms = alarms(node)
         row.add(text: alarmText(node), alarms.isEmpty ? .text : .critical)
         row.words = "\(node.name): \(NodeWords.text(node, context))"
-        row.role = isHurt || !alarms.isEmpty ? .critical : links?.isEmpty == false ? .warning : .dim
+        row.role = isFaulty || !alarms.isEmpty ? .critical : links?.isEmpty == false ? .warning : .dim
         return row
     }
 
@@ -92,20 +92,20 @@ enum NodeWords {
     static func text(_ node: NodeInfo, _ context: NodeContext) -> String {
         switch context.state(of: node) {
         case .crashed:
-            return "its process is dead: classic queues that live on it cannot be reached until it is restarted."
-        case .paused: return "it stands still: to the others it is gone; resume lets it go on and catch up."
-        case .minority: return "it runs and reaches no majority: it closed its clients' connections and serves nobody."
-        case .starting: return "it starts and has not caught up; clients may come once it has."
-        case .down: return "down: classic queues that live on it cannot be reached until it is back."
+            return "crashed: its classic queues are unavailable until it restarts."
+        case .paused: return "frozen: the other nodes treat it as down until it resumes."
+        case .minority: return "cannot reach a majority of the nodes: it has closed all client connections."
+        case .starting: return "starting: it accepts clients once it has caught up."
+        case .down: return "down: its classic queues are unavailable until it is back."
         case .running, .draining, nil: break
         }
-        if let links = context.hurtLinks(of: node.name), !links.isEmpty {
-            return "links hurt: \(links.joined(separator: ", ")); heal makes them whole."
+        if let links = context.faultyLinks(of: node.name), !links.isEmpty {
+            return "faulty links: \(links.joined(separator: ", ")). The fault menu can heal them."
         }
         if node.memAlarm == true {
-            return "memory is over its limit: publishers are not read until consumers make room."
+            return "memory is over its limit: publishers are blocked until consumers free some."
         }
-        if node.diskFreeAlarm == true { return "free disk space is under its limit: publishers are not read." }
+        if node.diskFreeAlarm == true { return "free disk space is under its limit: publishers are blocked." }
         if !node.partitions.isEmpty {
             return "cannot reach \(node.partitions.joined(separator: ", ")): the cluster is partitioned."
         }
@@ -113,7 +113,7 @@ enum NodeWords {
             return "memory is at \(Figures.percent(share)) % of the limit at which publishers are blocked."
         }
         if context.state(of: node) == .draining { return "up, in maintenance: it takes no new clients and no leaders." }
-        return node.hasFigures ? "up, no alarm." : "up; the broker gives no figures."
+        return node.hasFigures ? "up, no alarm." : "up; the broker reports no statistics."
     }
 }
 

@@ -16,7 +16,7 @@ struct DetailCursor: Sendable {
         link ?? (lines.indices.contains(line) ? lines[line].link : nil)
     }
 
-    /// Moves by lines, within those there are.
+    /// Moves by some lines, and stops at the first or the last one.
     mutating func move(by step: Int, in lines: [ObjectDetail.Line], height: Int) {
         select(line: line.addingReportingOverflow(step).partialValue, in: lines, height: height)
     }

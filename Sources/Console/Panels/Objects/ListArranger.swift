@@ -57,7 +57,7 @@ struct LocalArranger: ListArranger {
 
     func setOrder(_ order: ListOrder, _ state: inout ConsoleState) -> [Effect] {
         state.list.order = order
-        state.arrive()
+        state.updateRows()
         return []
     }
 
@@ -78,7 +78,9 @@ struct LocalArranger: ListArranger {
     func summary(_ scope: ListScope, _ state: ConsoleState) -> [(String, ThemeRole)] {
         let list = state.list
         var parts = [(list.panel.count(list.rows.count, of: scope.total), ThemeRole.text)]
-        if !scope.isWhole { parts.append(("sorted and filtered: the \(Figures.exact(scope.loaded)) loaded", .warning)) }
+        if !scope.isWhole {
+            parts.append(("sort and filter cover only the \(Figures.exact(scope.loaded)) loaded", .warning))
+        }
         if !list.filter.isEmpty { parts.append(("filter \(list.filter)", .warning)) }
         return parts
     }

@@ -1,7 +1,7 @@
 import Management
 import Monitor
 
-/// The objects that a panel lists: where they are, and how they become rows. Only here their type is known.
+/// The objects that a panel lists: where they are, and how they become rows. It hides their type from the list view.
 struct Listing: Sendable {
     /// What one of them is called: "queue".
     let noun: String
@@ -26,7 +26,7 @@ struct Listing: Sendable {
     /// How much of the list is loaded; nil if nothing is.
     let scope: @Sendable (MonitorState) -> ListScope?
     let freshness: @Sendable (MonitorState) -> Freshness
-    /// Why the list is missing; nil if it is there.
+    /// Why the list is missing; nil if it is loaded.
     let refusal: @Sendable (MonitorState) -> EndpointError?
     /// Adds the objects to a snapshot in JSON, under a name.
     let write: @Sendable (MonitorState, _ name: String, inout SnapshotDocument) -> Void

@@ -61,8 +61,9 @@ struct ObjectDetail: Sendable {
         head("MESSAGES")
         for (label, measured) in [
             ("published", stats.publish), ("confirmed", stats.confirm), ("delivered", stats.deliver),
-            ("delivered, no ack", stats.deliverNoAck), ("got", stats.get), ("got, no ack", stats.getNoAck),
-            ("got nothing", stats.getEmpty), ("acknowledged", stats.ack), ("redelivered", stats.redeliver),
+            ("delivered, auto ack", stats.deliverNoAck), ("basic.get", stats.get),
+            ("basic.get, auto ack", stats.getNoAck),
+            ("basic.get, empty", stats.getEmpty), ("acknowledged", stats.ack), ("redelivered", stats.redeliver),
             ("returned", stats.returnUnroutable), ("dropped, unroutable", stats.dropUnroutable),
         ] where measured != nil {
             add(label, measured)

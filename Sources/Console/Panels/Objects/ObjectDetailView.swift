@@ -11,9 +11,9 @@ enum ObjectDetailView {
         let isOld = state.showsOldFigures
         guard let detail = ref.panel.detail(ref, state) else {
             let key = state.keyName(of: .back)
-            var text = state.problem ?? "It is gone, or this user may not see it; \(key) goes back."
+            var text = state.problem ?? "Not found, or hidden from this user. \(key) goes back."
             if ref.panel.listing?.freshness(state.monitor).sampledAt == nil, state.problem == nil {
-                text = "asking for it …"
+                text = "Loading …"
             }
             for (line, text) in TextWidth.wrap(text, width, limit: 3).enumerated() {
                 canvas.put(text, .dim, column: 1, row: body.lowerBound + 2 + line)

@@ -21,7 +21,7 @@ struct ObjectList: Sendable {
     private(set) var cursor = 0
     /// Which rows are on the screen.
     var window = RowWindow()
-    /// How many of the columns that may be scrolled are scrolled away.
+    /// How many columns are scrolled out at the left.
     var firstColumn = 0
     /// The current filter.
     var filter = ""
@@ -43,7 +43,7 @@ struct ObjectList: Sendable {
     /// Where to put the selection when another page arrives.
     private var landing = Landing.stay
     /// Spaces after the longest name.
-    private static let nameSpare = 4
+    private static let namePadding = 4
 
     private enum Landing { case stay, first, last }
 
@@ -58,7 +58,7 @@ struct ObjectList: Sendable {
 
     /// Updates the rows from the monitor. `preview` is a filter that is being typed. `frozen`, while a dialog is open,
     /// keeps the rows and their order; only their values change.
-    mutating func arrive(_ monitor: MonitorState, preview: String?, frozen: Bool) {
+    mutating func update(_ monitor: MonitorState, preview: String?, frozen: Bool) {
         guard let listing = panel.listing else { return }
         let text = preview ?? filter
         filterError = listing.filterError(text)
@@ -103,7 +103,7 @@ struct ObjectList: Sendable {
     /// Moves the selection by rows, within those that are loaded.
     mutating func move(by step: Int) { select(row: cursor + step) }
 
-    /// Selects a row by its place, or the nearest there is.
+    /// Selects the row at an index, or the nearest row.
     mutating func select(row: Int) {
         guard !rows.isEmpty else { return }
         isChosen = true
@@ -135,7 +135,7 @@ struct ObjectList: Sendable {
         detail = DetailCursor(line: panel.paneStarts[0])
     }
 
-    /// Turns to another part of the detail.
+    /// Goes to another section of the detail.
     mutating func turnPane(_ step: Int) {
         pane = (pane + step + panel.paneStarts.count) % panel.paneStarts.count
         detail = DetailCursor(line: panel.paneStarts[pane])
@@ -143,7 +143,7 @@ struct ObjectList: Sendable {
 
     // MARK: Marks
 
-    /// Marks the selected object, or takes its mark away.
+    /// Marks the selected object, or unmarks it.
     mutating func toggleMark() {
         guard let selection else { return }
         keepSelection()
@@ -178,12 +178,12 @@ struct ObjectList: Sendable {
     func table(_ theme: Theme, width: Int, all: Bool) -> Table {
         let columns = panel.listing?.columns ?? []
         let others = columns.reduce(Table.markerWidth) { $0 + ($1.isName ? 0 : $1.width + 1) }
-        let least = (columns.first?.width ?? 0) + Self.nameSpare
+        let least = (columns.first?.width ?? 0) + Self.namePadding
         // If the names are made only for the rows on the screen, the longest is unknown: the column takes all the room.
         let longest =
             columns.first?.cell != nil
-            ? width : rows.reduce(least) { max($0, TextWidth.of($1.cells.first?.text ?? "") + Self.nameSpare) }
-        let isRoomy = others + longest <= width
+            ? width : rows.reduce(least) { max($0, TextWidth.of($1.cells.first?.text ?? "") + Self.namePadding) }
+        let hasRoom = others + longest <= width
         return Table(
             columns: columns.enumerated().map { place, column in
                 // A column as wide as the screen has no room beside the others, so that the table leaves it out.
@@ -191,7 +191,7 @@ struct ObjectList: Sendable {
                 let own = isLeftOut ? width : column.width(on: width)
                 return Table.Column(
                     column.title,
-                    width: !column.isName ? .fixed(own) : isRoomy ? .fixed(longest) : .flexible(minimum: own),
+                    width: !column.isName ? .fixed(own) : hasRoom ? .fixed(longest) : .flexible(minimum: own),
                     alignment: column.alignsRight ? .right : .left, priority: all ? place : column.priority,
                     isPinned: column.isName)
             },

@@ -26,7 +26,7 @@ enum ObjectListView {
         guard let scope = listing.scope(state.monitor) else { return }
         let list = state.list
         var parts = listing.arranger.summary(scope, state)
-        if list.window.holdsLine { parts.append(("the row keeps its line", .dim)) }
+        if list.window.keepsRowInPlace { parts.append(("row kept in place", .dim)) }
         if !list.marks.isEmpty { parts.append(("\(list.marks.count) marked", .warning)) }
         if list.problemsOnly {
             parts.append((scope.isWhole ? "only problems" : "only problems of this page", .warning))
@@ -88,7 +88,7 @@ enum ObjectListView {
 
     private static func emptyText(_ listing: Listing, _ state: ConsoleState) -> String {
         guard listing.scope(state.monitor) != nil else {
-            return state.problem == nil ? "Asking \(state.monitor.endpoint) …" : ""
+            return state.problem == nil ? "Loading from \(state.monitor.endpoint) …" : ""
         }
         if !state.list.filter.isEmpty || state.list.problemsOnly {
             return "No \(listing.noun) matches the filter. \(state.keyName(of: .back)) clears it."
@@ -156,7 +156,7 @@ enum ObjectListView {
 }
 
 extension EndpointError {
-    /// Whether the broker answered, and the answer was no.
+    /// Whether the broker answered and refused the request.
     var isRefusal: Bool {
         switch self {
         case .forbidden, .notFound, .refused, .unauthorized: true

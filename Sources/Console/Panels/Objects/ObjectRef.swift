@@ -6,7 +6,7 @@ struct ObjectRef: Hashable, Sendable {
     let panel: Panel
     /// Its vhost is empty if it belongs to none, such as a node.
     let id: ObjectID
-    /// What it is. Only this tells an exchange from the tree that begins there, or a policy from an operator policy of
+    /// Its kind. It distinguishes an exchange from the tree that starts there, and a policy from an operator policy of
     /// the same name.
     let noun: String
 
@@ -19,6 +19,6 @@ struct ObjectRef: Hashable, Sendable {
     /// Its name for a person. Only the default exchange and the tree of all exchanges have none.
     var name: String {
         guard id.name.isEmpty else { return id.name }
-        return id.vhost.isEmpty ? "of everything" : "(default)"
+        return id.vhost.isEmpty ? "of all exchanges" : "(default)"
     }
 }

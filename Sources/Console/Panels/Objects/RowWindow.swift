@@ -5,7 +5,7 @@ struct RowWindow: Hashable, Sendable {
     /// The first row on the screen.
     private(set) var top = 0
     /// Whether the selected row keeps its line on the screen while others move around it.
-    var holdsLine = false
+    var keepsRowInPlace = false
     /// The line of the screen that shows the selected row.
     private var line: Int?
 
@@ -14,11 +14,11 @@ struct RowWindow: Hashable, Sendable {
 
     /// Brings the selected row into the window.
     mutating func settle(cursor: Int, count: Int, height: Int) {
-        if holdsLine, let line {
+        if keepsRowInPlace, let line {
             top = max(0, min(cursor - line, count - height))
         }
         top = Table.offset(previous: top, selected: cursor, visible: height, count: count)
-        if !holdsLine || line == nil { line = cursor - top }
+        if !keepsRowInPlace || line == nil { line = cursor - top }
     }
 
     /// The first row to show in a window of another height.

@@ -3,7 +3,7 @@ import Monitor
 
 /// Everything loaded that needs attention: nodes, queues, exchanges and channels, the most serious first.
 struct Attention: Hashable, Sendable {
-    /// One thing to look at.
+    /// One problem.
     struct Item: Hashable, Sendable {
         /// `!` for a problem, `^` for a queue that grows.
         var sign: String
@@ -11,7 +11,7 @@ struct Attention: Hashable, Sendable {
         var role: ThemeRole
         /// Whether it is a stuck consumer, which comes before everything else.
         var isStuck = false
-        /// What to open to see more of it.
+        /// The object that Enter opens.
         var opens: ObjectRef
     }
 

@@ -29,7 +29,7 @@ extension ConsoleState {
     /// The selected item on the overview; by default the first one that needs attention.
     var attentionTarget: ObjectRef? {
         let targets = Attention(self).items.map(\.opens)
-        return lookedAt.flatMap { targets.contains($0) ? $0 : nil } ?? targets.first
+        return attentionSelection.flatMap { targets.contains($0) ? $0 : nil } ?? targets.first
     }
 
     /// Selects another item of those that need attention.
@@ -37,8 +37,8 @@ extension ConsoleState {
         guard let step = action.step?.lines(height: ListLayout(size).rowCount) else { return nil }
         let targets = Attention(self).items.map(\.opens)
         guard !targets.isEmpty else { return [] }
-        let here = lookedAt.flatMap(targets.firstIndex(of:)) ?? 0
-        lookedAt = targets[min(max(0, here + step), targets.count - 1)]
+        let here = attentionSelection.flatMap(targets.firstIndex(of:)) ?? 0
+        attentionSelection = targets[min(max(0, here + step), targets.count - 1)]
         return []
     }
 }

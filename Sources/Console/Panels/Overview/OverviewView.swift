@@ -168,7 +168,7 @@ enum OverviewView {
     private static func drawAttention(
         _ items: [Attention.Item], _ state: ConsoleState, rows lines: Range<Int>, _ canvas: inout Canvas
     ) {
-        canvas.put("LOOK HERE", .header, column: 1, row: lines.lowerBound)
+        canvas.put("NEEDS ATTENTION", .header, column: 1, row: lines.lowerBound)
         let room = lines.count - 1
         let target = state.isSnapshot ? nil : state.attentionTarget
         let selected = items.firstIndex { $0.opens == target }

@@ -5,7 +5,7 @@ import Terminal
 extension Action {
     static let setPolicy = Action(
         name: "set-policy", defaultKeys: ["c"], label: "set",
-        description: "set a policy; in an open one, change it",
+        description: "create a policy, or edit the open one",
         group: .change, isDangerous: true, needs: [.policies, .tag(.policymaker), .editablePolicy], footerRank: 2,
         run: { state in
             state.list.keepSelection()
@@ -17,7 +17,7 @@ extension Action {
 
     static let clearPolicy = Action(
         name: "clear-policy", defaultKeys: [.control("d")], label: "clear",
-        description: "clear the policy: what it set ends at once",
+        description: "clear the policy; its settings end at once",
         group: .change, isDangerous: true, needsSelection: true,
         needs: [.policies, .tag(.policymaker), .noOperatorPolicy], footerRank: 4, naming: .target,
         run: { state in state.act(on: state.target(as: ObjectRef.policy)) { $0.confirm(.clearPolicy($1)) } })
@@ -29,12 +29,12 @@ extension Need {
     }
 
     fileprivate static let noOperatorPolicy = Need { state in
-        state.target(as: ObjectRef.operatorPolicy) == nil ? nil : "an operator's policy is changed with rabbitmqctl"
+        state.target(as: ObjectRef.operatorPolicy) == nil ? nil : "change operator policies with rabbitmqctl"
     }
 
     fileprivate static let editablePolicy = Need { state in
         guard let policy = state.openPolicy, !policy.canBeTyped else { return nil }
-        return "\(policy.name) has lists, blanks or control characters in it, which a line cannot hold"
+        return "\(policy.name) contains lists, spaces or control characters; the form cannot edit them"
     }
 }
 
@@ -87,7 +87,7 @@ extension Form {
         let others = [known?.appliesTo].compactMap { $0 }.filter { !targets.contains($0) }
         return Form(
             known.map { "Set policy \($0.name)" } ?? "Set a policy", verb: "Set",
-            warning: "It counts at once for all names that match and have no policy of a higher priority.",
+            warning: "It applies at once to all matching names, unless a policy of higher priority matches too.",
             fields: [
                 .text("name", known?.name ?? ""), .text("vhost", vhost),
                 .text("pattern", known?.pattern ?? "^"),
@@ -102,9 +102,11 @@ extension Form {
                 _ = try PolicyPattern(fields[2].text)
             } catch {
                 // If only Warren does not support the pattern, let the broker decide.
-                if !error.isOnlyHere { throw Problem(2, "no pattern: \(error.problem) at \(error.offset)") }
+                if !error.isOnlyHere { throw Problem(2, "invalid pattern: \(error.problem) at \(error.offset)") }
             }
-            guard let priority = Int(fields[4].text) else { throw Problem(4, "a whole number, the highest counts") }
+            guard let priority = Int(fields[4].text) else {
+                throw Problem(4, "enter a whole number; the highest priority applies")
+            }
             let definition = try arguments(fields[5].text, field: 5)
             if definition.isEmpty { throw Problem(5, "a setting is needed, such as max-length=1000") }
             if let endpoint, !endpoint.mirrorsQueues, definition.keys.contains(where: { $0.hasPrefix("ha-") }) {

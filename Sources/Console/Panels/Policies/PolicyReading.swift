@@ -22,20 +22,20 @@ struct PolicyReading: Hashable, Sendable {
     }
 
     /// Maximum number of names in a sentence; the others are counted.
-    private static let namesTold = 5
+    private static let namesShown = 5
 
     /// What clearing the policy does, in whole sentences.
     func sentences(age: String) -> [String] {
-        let names = queues.prefix(Self.namesTold).joined(separator: ", ")
-        let more = queues.count > Self.namesTold ? " and \(Figures.exact(queues.count - Self.namesTold)) more" : ""
+        let names = queues.prefix(Self.namesShown).joined(separator: ", ")
+        let more = queues.count > Self.namesShown ? " and \(Figures.exact(queues.count - Self.namesShown)) more" : ""
         let of = read < total ? "\(Figures.exact(read)) read, of \(Figures.exact(total))" : "\(Figures.exact(total))"
         let count = queues.count == 1 ? "1 queue" : "\(Figures.exact(queues.count)) queues"
         let counted =
             queues.isEmpty
-            ? "It counts for no queue (of \(of); \(age))."
-            : "It counts for \(count) (of \(of); \(age)): \(names)\(more)."
-        var sentences = [counted, "What it sets ends at once: \(policy.settings)."]
-        if !queues.isEmpty { sentences.append("Another policy that matches counts instead, or none.") }
+            ? "It applies to no queue (of \(of); \(age))."
+            : "It applies to \(count) (of \(of); \(age)): \(names)\(more)."
+        var sentences = [counted, "These settings end at once: \(policy.settings)."]
+        if !queues.isEmpty { sentences.append("If another policy matches, that one applies instead.") }
         return sentences
     }
 }

@@ -5,10 +5,10 @@ import Monitor
 enum PolicyRows {
     static let columns: [ObjectColumn] = [
         .name("POLICY", 16, "the policy's name"),
-        .text("PATTERN", 20, 0, "what the names of its objects match"),
+        .text("PATTERN", 20, 0, "the regular expression for names"),
         .text("APPLIES TO", 10, 3, "queues, exchanges or all"),
-        .figure("PRIO", 5, 2, "of several that match a name only the one of the highest priority counts"),
-        .figure("QUEUES", 6, 1, "the queues for which it holds, of all there are"),
+        .figure("PRIO", 5, 2, "if several policies match a name, only the highest priority applies"),
+        .figure("QUEUES", 6, 1, "the number of queues to which it applies"),
         .text("DEFINITION", 40, 4, "its settings"),
     ]
 
@@ -25,7 +25,7 @@ enum PolicyRows {
         row.add(count: policy.priority)
         row.add(count: count, count == 0 ? .dim : .text)
         row.add(text: policy.settings, .dim)
-        row.words = "\(policy.title): \(policy.settings); it holds for \(policy.scope(queues))."
+        row.words = "\(policy.title): \(policy.settings); it applies to \(policy.scope(queues))."
         return row
     }
 }
@@ -81,7 +81,7 @@ extension ObjectDetail {
         add("applies to", policy.appliesTo)
         add("priority", "\(policy.priority)")
         add(arguments: policy.definition, "DEFINITION")
-        head("HOLDS FOR \(policy.scope(queues))")
+        head("APPLIES TO \(policy.scope(queues))")
         guard policy.count(in: queues) != nil else { return }
         for queue in (queues?.items ?? []).filter(policy.holds).sorted(by: { $0.name < $1.name }) {
             lines.append(.row(queue.name, .text, Link(opens: .queue(queue.id))))

@@ -13,20 +13,20 @@ extension ConsoleState {
         return queue
     }
 
-    /// The same queue with what its figures mean.
+    /// The same queue with its findings.
     var targetRow: QueueRow? { knownQueue.map { QueueRow($0, seen: monitor.history.queue($0.id)) } }
 
-    /// Updates the list of queues while another panel is open: the overview shows it too, and it must not keep the queues
-    /// of the previous vhost.
+    /// Updates the list of queues while another panel is open: the overview shows it too, and it must not keep the
+    /// queues of the previous vhost.
     mutating func updateQueuesInBackground() {
-        if panel != .queues { queues.arrive(monitor, preview: nil, frozen: dialog?.freezesRows == true) }
+        if panel != .queues { queues.update(monitor, preview: nil, frozen: dialog?.freezesRows == true) }
     }
 
     /// Requests the selected queue by itself once the selection rests: only that answer has its consumers.
     mutating func requestSelectedQueue() -> [Effect] {
         let isResting = targetQueue == nil || list.opened != nil || now - selectedAt >= Self.restTime
-        guard targetQueue != detailAsked, isResting else { return [] }
-        detailAsked = targetQueue
+        guard targetQueue != requestedQueue, isResting else { return [] }
+        requestedQueue = targetQueue
         return [.select(targetQueue)]
     }
 

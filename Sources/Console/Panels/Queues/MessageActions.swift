@@ -6,9 +6,9 @@ import Terminal
 extension Action {
     static let getMessages = Action(
         name: "get", defaultKeys: ["m"], label: "get",
-        description: "get messages: look at them, or take them",
+        description: "read messages, then requeue or remove them",
         group: .change, isDangerous: true, needsSelection: true,
-        needs: readable(unlessStream: "a stream is read by consumers alone"), footerRank: 7, naming: .target,
+        needs: readable(unlessStream: "only consumers can read a stream"), footerRank: 7, naming: .target,
         run: { state in
             let warning = RequeueEffect(state.knownQueue, state.monitor.capabilities).warning
             return state.act(on: state.targetQueue) { $0.open(.getMessages(from: $1, warning: warning, at: $0.now)) }
@@ -45,7 +45,7 @@ extension Mutation {
             didEnd: { state, result in
                 guard case .success(.messages(let messages)) = result, !messages.isEmpty else { return }
                 // The messages may be gone from the queue, so show them in any case: at once, or after the open dialog.
-                state.unseenMessages.append(MessagesView(id, messages, areThere: mode != .remove))
+                state.unseenMessages.append(MessagesView(id, messages, areStillQueued: mode != .remove))
             })
     }
 
@@ -98,8 +98,8 @@ extension ConsoleState {
         guard let message = messages.message(width: width) else { return }
         if let refusal = gate.refusal(at: now) {
             receipt = .note("edit: \(refusal)")
-        } else if !messages.areThere {
-            receipt = .note("edit: it was taken out of the queue; publish it anew")
+        } else if !messages.areStillQueued {
+            receipt = .note("edit: the message is no longer in the queue; publish a new one")
         } else {
             do throws(Form.Problem) {
                 let queue = monitor.queues.value?.items.first { $0.id == messages.queue }

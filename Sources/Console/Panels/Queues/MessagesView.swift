@@ -11,14 +11,14 @@ struct MessagesView: Sendable {
 
     let queue: QueueID
     let messages: [FetchedMessage]
-    /// Whether they are still in their queue.
-    let areThere: Bool
+    /// Whether the messages were requeued.
+    let areStillQueued: Bool
     var top = 0
 
-    init(_ queue: QueueID, _ messages: [FetchedMessage], areThere: Bool = true) {
+    init(_ queue: QueueID, _ messages: [FetchedMessage], areStillQueued: Bool = true) {
         self.queue = queue
         self.messages = messages
-        self.areThere = areThere
+        self.areStillQueued = areStillQueued
     }
 
     /// The message that the first line on the screen belongs to.
@@ -82,7 +82,7 @@ struct MessagesView: Sendable {
         }
         let isCut = lines.count > Self.bodyLines || shown.count < message.payload.count
         if lines.count > Self.bodyLines { lines.removeLast(lines.count - Self.bodyLines) }
-        if isCut { lines.append("… more than is shown here") }
+        if isCut { lines.append("… the rest is not shown") }
         return lines
     }
 

@@ -17,7 +17,7 @@ extension Action {
         })
 
     private static let purgeChecks: [QueueCheck] = [
-        .notExclusive, .reachable, .noStream("a stream drops messages by age and size alone"),
+        .notExclusive, .reachable, .noStream("streams cannot be purged; they drop messages by age and size"),
     ]
 
     static let purgeQueue = Action(
@@ -36,9 +36,9 @@ extension Action {
 
     static let undo = Action(
         name: "undo", defaultKeys: ["u"], label: "undo",
-        description: "declare the queue deleted last again",
+        description: "declare the last deleted queue again",
         group: .change, isDangerous: true,
-        needs: [Need { $0.undoable.isEmpty ? "no single queue was deleted here" : nil }],
+        needs: [Need { $0.undoable.isEmpty ? "nothing to undo; only deleting one queue can be undone" : nil }],
         run: { $0.askUndo() })
 }
 
@@ -68,8 +68,8 @@ extension ConsoleState {
         let names = marked.prefix(3).map(\.name).joined(separator: ", ") + (marked.count > 3 ? " …" : "")
         let loss =
             verb == "purge"
-            ? "They lose \(figure(ready)) ready; \(figure(unacked)) unacked stay"
-            : "They go with \(figure(ready)) ready and \(figure(unacked)) unacked"
+            ? "Deletes \(figure(ready)) ready; \(figure(unacked)) unacked stay"
+            : "Deletes them with \(figure(ready)) ready and \(figure(unacked)) unacked"
         var others: [String] = []
         if let leftOut, let reason = refusal(leftOut) {
             let rest = all.count - marked.count - 1
@@ -77,13 +77,13 @@ extension ConsoleState {
             others.append("Left out: \(leftOut.name) (\(reason))\(more).")
         }
         let isMuch = ready.addingReportingOverflow(unacked).partialValue > BlastRadius.typedNameLimit
-        let doubt: String? =
-            unknown > 0 ? "The broker gives no figures for \(words(unknown))" : isMuch ? "So many messages" : nil
+        let typingReason: String? =
+            unknown > 0 ? "No message count for \(words(unknown))" : isMuch ? "Many messages" : nil
         ask(
             BulkDialog(
                 "\(verb.capitalizedFirst) \(count)?",
                 button: verb.capitalizedFirst, mutations: marked.map { mutation($0.id) },
-                doubt: doubt, listedAt: monitor.queues.sampledAt, at: now
+                typingReason: typingReason, listedAt: monitor.queues.sampledAt, at: now
             ) { [others] age in ["\(count): \(names).", "\(loss) (as listed \(age) ago)."] + others })
     }
 }
@@ -110,7 +110,7 @@ extension Form {
             if fields[1].text.isEmpty { throw Problem(1, "a vhost is needed; the default one is \"/\"") }
             let type = fields[2].text
             if type != "classic", !fields[3].isOn { throw Problem(3, "a \(type) queue is always durable") }
-            if type != "classic", fields[4].isOn { throw Problem(4, "a \(type) queue cannot delete itself") }
+            if type != "classic", fields[4].isOn { throw Problem(4, "a \(type) queue cannot be auto-delete") }
             let namesClassic = isRabbitMQ4 || withDefaultType.contains(fields[1].text)
             return .declareQueue(
                 QueueID(vhost: fields[1].text, name: fields[0].text),

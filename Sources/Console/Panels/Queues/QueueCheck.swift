@@ -17,13 +17,13 @@ struct QueueCheck: Sendable {
     }
 
     static let notExclusive = QueueCheck { queue, _ in
-        queue.exclusive == true ? "it is exclusive to the connection that declared it" : nil
+        queue.exclusive == true ? "the queue is exclusive to the connection that declared it" : nil
     }
 
     static let reachable = QueueCheck { queue, state in
         if queue.isDown {
             return queue.state == "minority"
-                ? "most of its members are down, so that it does not answer" : "it is \(queue.state ?? "down")"
+                ? "the queue is unavailable: most of its members are down" : "the queue is \(queue.state ?? "down")"
         }
         let node = state.monitor.nodes.value?.first { $0.name == queue.node }
         return node?.running == false ? "its node \(queue.node ?? "") is down" : nil

@@ -12,7 +12,7 @@ enum QueueDetailView {
         let id = ref.id
         guard let row = state.targetRow else {
             drawTitle(id, nil, row: body.lowerBound, &canvas)
-            let text = state.problem ?? "Asking for this queue …"
+            let text = state.problem ?? "Loading the queue …"
             for (line, text) in TextWidth.wrap(text, canvas.size.columns - 2, limit: 4).enumerated() {
                 canvas.put(text, state.problem == nil ? .dim : .critical, column: 1, row: body.lowerBound + 2 + line)
             }
@@ -116,7 +116,7 @@ enum QueueDetailView {
                 let title = isOpen ? "[\(pane.title(state))]" : " \(pane.title(state)) "
                 pen += canvas.put(title, isOpen ? .header : .dim, column: pen, row: rows.lowerBound) + 1
             }
-            let key = "\(state.keyName(of: .nextPane)) turns"
+            let key = "\(state.keyName(of: .nextPane)): next section"
             if !state.isSnapshot, pen + TextWidth.of(key) < width {
                 canvas.put(key, .dim, endingAt: canvas.size.columns - 1, row: rows.lowerBound)
             }

@@ -48,7 +48,7 @@ enum QueueFinding: Hashable, Sendable {
         var findings: [QueueFinding] = []
         if let state = queue.state, !QueueRow.worksInState(state) { findings.append(.down(state: state)) }
         if let stalled = stalled(queue, limit, points) { findings.append(stalled) }
-        // A queue that had consumers is no delay queue: it has lost them.
+        // A queue that had consumers is not a delay queue: its consumers have left.
         let hadConsumers = points.contains { ($0.deliver ?? 0) > 0 || ($0.ack ?? 0) > 0 }
         let delay = queue.consumers == 0 && !hadConsumers ? Delay(queue) : nil
         if let delay {
@@ -97,7 +97,7 @@ enum QueueFinding: Hashable, Sendable {
         guard recent.count >= trendSamples.lowerBound, let first = recent.first, let last = recent.last,
             let (was, now) = both(first.ready, last.ready), last.time > first.time
         else { return nil }
-        // A change that has stopped is no trend: the queue may have been filled all at once.
+        // A change that has stopped is not a trend: the queue may have been filled all at once.
         guard recent.suffix(stalledSamples).first?.ready != last.ready else { return nil }
         let perSecond = (now - was) / ((last.time - first.time) / .seconds(1))
         let rises = zip(recent, recent.dropFirst()).allSatisfy { ($0.ready ?? 0) <= ($1.ready ?? 0) }
@@ -117,24 +117,24 @@ enum QueueFinding: Hashable, Sendable {
     var sentence: String {
         switch self {
         case .down(let state):
-            return "The queue is \(state): it takes and gives no messages until its node or majority is back."
+            return "The queue is \(state): unavailable until its node or a majority of its members is back."
         case .stalled(let unacked, let limit, let consumer, let quiet):
             let held =
                 limit.map { "Prefetch \(Figures.exact($0)) is full" }
-                ?? "\(Figures.exact(unacked)) deliveries are held"
-            let who = consumer.map { "consumer \($0) acks or dies" } ?? "a consumer acks or dies"
-            return "\(held), nothing acked for \(Figures.age(quiet)). Nothing moves until \(who)."
+                ?? "\(Figures.exact(unacked)) deliveries are unacked"
+            let who = consumer ?? "a consumer"
+            return "\(held), no ack for \(Figures.age(quiet)). Blocked until \(who) acks or disconnects."
         case .noConsumer(let ready):
-            return "\(Figures.exact(ready)) ready and no consumer: nobody will take them until one subscribes."
+            return "\(Figures.exact(ready)) ready, but no consumer is attached."
         case .delays(let delay):
             return
                 "A delay queue, no consumer needed: messages wait \(Figures.age(delay.time)), then go to \(delay.target)."
         case .growing(let perSecond, let limit, let fullIn):
-            let pace = "Grows by \(Figures.rate(perSecond))/s: more comes in than is taken."
+            let pace = "Growing by \(Figures.rate(perSecond))/s: consumers can't keep up."
             guard let (limit, fullIn) = both(limit, fullIn) else { return pace }
             return pace + " It reaches its limit of \(Figures.exact(limit)) in \(Figures.age(fullIn))."
         case .draining(let perSecond, let emptyIn):
-            return "Drains by \(Figures.rate(-perSecond))/s; empty in about \(Figures.age(emptyIn))."
+            return "Draining by \(Figures.rate(-perSecond))/s; empty in about \(Figures.age(emptyIn))."
         case .mirrored: return "Mirrored classic queues are deprecated: use a quorum queue."
         }
     }
@@ -158,7 +158,7 @@ struct Delay: Hashable, Sendable {
         let key = queue.arguments["x-dead-letter-routing-key"] ?? policy["dead-letter-routing-key"]
         target =
             exchange.isEmpty
-            ? key?.stringValue.map { "queue \($0)" } ?? "the queue that their key names" : "exchange \(exchange)"
+            ? key?.stringValue.map { "queue \($0)" } ?? "the queue named by their routing key" : "exchange \(exchange)"
     }
 }
 
@@ -166,7 +166,7 @@ extension QueueInfo {
     /// Whether it is a stream: its messages stay, read or not.
     var isStream: Bool { type == "stream" }
 
-    /// Whether a probe publishes to it, which needs no consumer.
+    /// Whether it is the probe's queue, which needs no consumer.
     var isCanary: Bool { name.hasPrefix(ProbeReport.canaryPrefix) }
 }
 

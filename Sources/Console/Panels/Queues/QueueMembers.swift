@@ -19,12 +19,12 @@ struct QueueMembers {
 
     /// One line a member, under heads.
     var lines: [ObjectDetail.Line] {
-        if nodes.isEmpty { return [.row("the broker does not say which node holds it", .dim, nil)] }
+        if nodes.isEmpty { return [.row("the broker does not report the queue's node", .dim, nil)] }
         if queue.mirrors?.isEmpty == false { return mirrorLines }
         if queue.members == nil || (nodes.count == 1 && queue.type != "quorum") {
             return [
                 .row(
-                    "it lives on \(nodes[0]) alone: while that node is down it cannot be reached", .text, link(nodes[0])
+                    "stored only on \(nodes[0]): unavailable while that node is down", .text, link(nodes[0])
                 )
             ]
         }

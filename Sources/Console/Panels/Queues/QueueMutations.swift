@@ -62,10 +62,10 @@ extension Mutation {
 extension BlastRadius {
     static func purging(_ queue: QueueInfo) -> BlastRadius {
         BlastRadius(lostMessages: queue.messagesReady) { age in
-            var sentences = ["\(number(queue.messagesReady)) ready will go (\(age))."]
+            var sentences = ["\(number(queue.messagesReady)) ready will be deleted (\(age))."]
             if queue.messagesUnacknowledged != 0 {
                 sentences.append(
-                    "\(number(queue.messagesUnacknowledged)) unacked stay with their consumers and may return.")
+                    "\(number(queue.messagesUnacknowledged)) unacked stay with their consumers and may be requeued.")
             }
             return sentences
         }
@@ -78,11 +78,13 @@ extension BlastRadius {
             // RabbitMQ accepts `if-empty` and `if-unused` for classic queues only.
             allowsOptions: queue.type == nil || queue.type == "classic", undo: .declaring(queue, bindings: bindings)
         ) { age in
-            var sentences = ["The queue goes with \(number(ready)) ready and \(number(unacked)) unacked (\(age))."]
+            var sentences = ["Deletes the queue with \(number(ready)) ready and \(number(unacked)) unacked (\(age))."]
             if let consumers = queue.consumers, consumers > 0 {
                 sentences.append(consumers == 1 ? "1 consumer is cancelled." : "\(consumers) consumers are cancelled.")
             }
-            if queue.durable == true { sentences.append("Its bindings go too; its messages cannot be brought back.") }
+            if queue.durable == true {
+                sentences.append("Its bindings are deleted too. Its messages cannot be restored.")
+            }
             return sentences
         }
     }
@@ -93,8 +95,8 @@ extension BlastRadius {
 extension Undo {
     /// Declares a deleted queue again, then its bindings.
     static func declaring(_ queue: QueueInfo, bindings: [BindingInfo]) -> Undo {
-        // If a classic queue was declared without a type, it must be declared so again: otherwise the broker refuses the
-        // declarations of its clients (406).
+        // If a classic queue was declared without a type, it must be declared so again: otherwise the broker refuses
+        // the declarations of its clients (406).
         let settings = QueueSettings(
             durable: queue.durable ?? true, autoDelete: queue.autoDelete ?? false,
             type: queue.type == "classic" ? nil : queue.type, arguments: queue.arguments)
@@ -107,6 +109,6 @@ extension Undo {
                 "Its messages are gone, and its consumers must subscribe again.",
             ], steps: [.declareQueue(queue.id, settings)] + binds,
             refusal: queue.exclusive == true
-                ? "\(queue.name) was exclusive to its connection and cannot be declared for it" : nil)
+                ? "\(queue.name) was exclusive: only its client can declare it again" : nil)
     }
 }

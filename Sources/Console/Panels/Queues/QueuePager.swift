@@ -64,7 +64,7 @@ struct QueuePager: ListArranger {
         }
         if page.isUnsorted {
             let sorted = scope.isWhole ? "sorted here" : "only this page is sorted"
-            parts.append(("\(sorted): the broker failed to", .warning))
+            parts.append(("\(sorted): the broker could not sort", .warning))
         }
         if !filter.isEmpty {
             parts.append((filter.words, .warning))

@@ -26,18 +26,18 @@ enum QueuePane: String, CaseIterable, Sendable {
         switch pane {
         case .consumers:
             guard let consumers = state.targetRow?.queue.consumerDetails else {
-                return [.row("not provided yet", .dim, nil)]
+                return [.row("not loaded yet", .dim, nil)]
             }
             return consumers.isEmpty ? [.row("no consumers", .dim, nil)] : [heads] + consumers.map(line)
         case .bindings:
             if let error = state.monitor.detail.error { return [.row(error.message, .critical, nil)] }
-            guard let bindings = bindings(state) else { return [.row("asking …", .dim, nil)] }
+            guard let bindings = bindings(state) else { return [.row("loading …", .dim, nil)] }
             return bindings.map { .row($0.line(to: .source), .text, $0.link(to: .source)) }
         case .members:
-            guard let queue = state.targetRow?.queue else { return [.row("not provided yet", .dim, nil)] }
+            guard let queue = state.targetRow?.queue else { return [.row("not loaded yet", .dim, nil)] }
             return QueueMembers(queue, detail(state)).lines
         case .settings:
-            guard let rules = rules(state) else { return [.row("not provided yet", .dim, nil)] }
+            guard let rules = rules(state) else { return [.row("not loaded yet", .dim, nil)] }
             return rules.isEmpty ? [.row("no arguments and no policy", .dim, nil)] : rules
         }
     }

@@ -1,7 +1,7 @@
 import Management
 import Monitor
 
-/// A queue with what its figures mean: derived once when an answer arrives, not once per frame.
+/// A queue with its findings. They are computed once for each answer, not for each frame.
 ///
 /// A class, because a queue has many figures, which a structure would copy whenever rows are sorted or filtered.
 final class QueueRow: Sendable {
@@ -19,7 +19,7 @@ final class QueueRow: Sendable {
         findings = QueueFinding.all(of: queue, limit: unackedLimit, seen: points)
     }
 
-    /// Whether something is wrong with it.
+    /// Whether the queue needs attention.
     var isProblem: Bool { findings.contains { $0.severity > .notice } }
 
     /// Whether deliveries are held and nothing is acknowledged.

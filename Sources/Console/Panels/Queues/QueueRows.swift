@@ -11,12 +11,12 @@ enum QueueRows {
 
     static let columns: [ObjectColumn] = [
         ObjectColumn(
-            title: "NAME", meaning: "the queue's name, with its vhost before it where several are listed", width: 12,
+            title: "NAME", meaning: "the queue's name, after its vhost if several vhosts are listed", width: 12,
             wider: [(wide, 28)], isName: true, field: .name, cell: name),
         column(.text("T", 1, 2, "C classic, M mirrored classic, Q quorum, S stream", by: .type)) {
             Cell($0.typeLetter, .dim)
         },
-        column(.text("ST", 4, 0, "what the broker says: run, idle, flow, down, minr (minority) …", by: .state)) {
+        column(.text("ST", 4, 0, "the queue's state: run, idle, flow, down, minr (minority) …", by: .state)) {
             Cell($0.stateWord, $0.queue.state.map(QueueRow.worksInState) == false ? .critical : .text)
         },
         column(.figure("READY", 6, 0, "messages waiting for a consumer", by: .messagesReady)) {
@@ -25,17 +25,18 @@ enum QueueRows {
         column(
             .figure(
                 "UNACK", unackedWidth, 0,
-                "deliveries not acknowledged / what the consumers' prefetch allows; ! at the limit",
+                "unacknowledged deliveries / prefetch limit of all consumers; ! if they are stuck",
                 by: .messagesUnacknowledged), unacked),
         column(.figure("IN/s", 6, 3, "messages published into it per second", by: .publishRate)) {
             rate($0.queue.rate(\.publish))
         },
-        column(.figure("DLV/s", 6, 4, "messages handed out per second", by: .deliverRate)) {
+        column(.figure("DLV/s", 6, 4, "messages delivered per second", by: .deliverRate)) {
             rate($0.queue.rate(\.deliverGet))
         },
         column(.figure("ACK/s", 6, 5, "acknowledgements per second", by: .ackRate)) { rate($0.queue.rate(\.ack)) },
         column(
-            .figure("CONS", 5, 1, "consumers attached; ! where messages wait and there is none", by: .consumers),
+            .figure(
+                "CONS", 5, 1, "consumers attached; ! if messages are ready and there is no consumer", by: .consumers),
             consumers),
         ObjectColumn(
             title: "60s", meaning: "messages ready over the last 60 seconds", width: 7,
@@ -52,13 +53,17 @@ enum QueueRows {
         column(.figure("MEM", 6, 9, "memory of the queue's process", from: wide, by: .memory)) {
             figure(Figures.bytes($0.queue.memory))
         },
-        column(.text("NODE", 16, 11, "the node it lives on, or its leader's", from: wide, by: .node)) {
+        column(.text("NODE", 16, 11, "the node that stores or leads the queue", from: wide, by: .node)) {
             Cell($0.queue.leader ?? $0.queue.node ?? Figures.notProvided, .dim)
         },
         column(.text("POLICY", 12, 12, "the policy that applies", from: wide)) {
             Cell($0.queue.policy ?? Figures.notProvided, .dim)
         },
-        column(.figure("UTIL", 5, 13, "how much of the time it could deliver at once", from: wide)) {
+        column(
+            .figure(
+                "UTIL", 5, 13, "consumer utilisation: the share of time in which the queue could deliver at once",
+                from: wide)
+        ) {
             let share = $0.queue.consumerUtilisation.map { "\(Int((min(max($0, 0), 1) * 100).rounded()))%" }
             return figure(share ?? Figures.notProvided)
         },

@@ -46,7 +46,7 @@ extension Action {
                 let nodes = (queue.members ?? []).filter { $0 != queue.leader }
                 return state.chooseNode(
                     among: nodes, "Move the leader of \(queue.name)", verb: "Move",
-                    warning: "For a moment nothing is confirmed."
+                    warning: "Confirms pause for a moment."
                 ) { .transferLeader(queue.id, to: $0) }
             }
         })
@@ -56,7 +56,8 @@ extension Need {
     fileprivate static let memberChanges = Need.endpoint { endpoint, _ in
         if endpoint.changesReplicas { return nil }
         return endpoint.product == .rabbitMQ
-            ? "\(endpoint.productTitle) changes members with rabbitmq-queues grow and shrink, from 3.13 on over HTTP too"
+            ? "\(endpoint.productTitle) changes members with rabbitmq-queues grow and shrink; "
+                + "the console needs 3.13 or later"
             : "\(endpoint.productTitle) has no quorum queues"
     }
 
@@ -74,16 +75,17 @@ extension Need {
 
     fileprivate static let nodeWithoutMember = QueueCheck { queue, state in
         let members = queue.members ?? []
-        return state.monitor.clusterNodes.allSatisfy { members.contains($0.name) } ? "every node has one" : nil
+        return state.monitor.clusterNodes.allSatisfy { members.contains($0.name) }
+            ? "every node has a member already" : nil
     }.need
 
     fileprivate static let severalMembers = QueueCheck { queue, _ in
-        (queue.members ?? []).count > 1 ? nil : "it has one member only"
+        (queue.members ?? []).count > 1 ? nil : "the queue has only one member"
     }.need
 
     fileprivate static let removableMember = QueueCheck { queue, state in
         state.removableMembers(of: queue).isEmpty
-            ? "too few of its members are up: with one less it would have no majority" : nil
+            ? "too few members are up: the queue would lose its majority" : nil
     }.need
 }
 
@@ -113,7 +115,7 @@ extension Mutation {
             refusal: { state in
                 // Other members may have gone down since the form was opened.
                 state.knownQueue.map(state.removableMembers)?.contains(node) == false
-                    ? "remove member: not the one on \(node) now, too few of the others are up" : nil
+                    ? "remove member: \(node) must stay, too few other members are up" : nil
             },
             perform: { context throws(EndpointError) in
                 try await context.endpoint(as: (any ReplicaInspecting).self)
@@ -149,8 +151,8 @@ extension ConsoleState {
             Form(title, verb: verb, warning: warning, fields: [.choice("node", nodes)], at: now) { make($0[0].text) })
     }
 
-    /// The members that can be removed: a majority of the others is up. Otherwise the queue would stop, and would accept
-    /// no new member either. Members that are down come first, the leader last.
+    /// The members that can be removed: a majority of the others is up. Otherwise the queue would stop, and would
+    /// accept no new member either. Members that are down come first, the leader last.
     fileprivate func removableMembers(of queue: QueueInfo) -> [String] {
         let members = queue.members ?? []
         let nodesDown = monitor.clusterNodes.filter { !$0.isServing }.map(\.name)

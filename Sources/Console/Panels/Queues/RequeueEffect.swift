@@ -9,7 +9,10 @@ struct RequeueEffect {
 
     /// The warning for messages that a move puts back, as the end of a sentence.
     var returns: String {
-        limit.map { ", and counts as delivered: after \(Figures.exact($0)) times it is dropped or dead-lettered" } ?? ""
+        limit.map {
+            ". This counts as a delivery: after \(Figures.exact($0)) deliveries a message is dropped or dead-lettered"
+        }
+            ?? ""
     }
 
     /// For a queue as it was last read, at an endpoint.
@@ -23,12 +26,12 @@ struct RequeueEffect {
         self.limit = isCounted ? limit : nil
         if let limit, isCounted {
             warning =
-                "Each look counts as a delivery: after \(Figures.exact(limit)) the message is dropped or dead-lettered."
+                "Each get counts as a delivery: after \(Figures.exact(limit)) the message is dropped or dead-lettered."
                 + (isQuorum ? " The order changes too." : "")
         } else if isQuorum {
-            warning = "What is put back is marked redelivered, and the order of the messages changes."
+            warning = "Requeued messages are marked redelivered, and their order changes."
         } else {
-            warning = "What is put back keeps its place and is marked redelivered."
+            warning = "Requeued messages keep their place and are marked redelivered."
         }
     }
 

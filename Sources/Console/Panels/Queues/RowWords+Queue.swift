@@ -4,7 +4,7 @@ extension RowWords {
     /// The explanation of a queue: its most serious findings, or else its figures.
     init(_ row: QueueRow) {
         guard let worst = row.findings.first else {
-            self.init(text: "\(row.id.name): \(Self.calm(row))", role: .dim)
+            self.init(text: "\(row.id.name): \(Self.figures(row))", role: .dim)
             return
         }
         let sentence = worst.sentence
@@ -20,13 +20,13 @@ extension RowWords {
     }
 
     /// The text for a queue without findings.
-    private static func calm(_ row: QueueRow) -> String {
+    private static func figures(_ row: QueueRow) -> String {
         let queue = row.queue
         guard let ready = queue.messagesReady, let unacked = queue.messagesUnacknowledged else {
-            return "the broker has given no figures for it yet."
+            return "no statistics from the broker yet."
         }
         if queue.isStream, ready > 0, queue.consumers == 0 {
-            return "\(Figures.exact(ready)) messages, kept for readers; none reads now."
+            return "\(Figures.exact(ready)) messages in the stream; no consumer is attached."
         }
         let consumers =
             switch queue.consumers {

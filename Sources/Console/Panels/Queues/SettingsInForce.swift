@@ -32,7 +32,8 @@ struct SettingsInForce {
                 ref.map { ObjectDetail.Link(opens: $0) })
         }
         if queue.effectivePolicyDefinition == nil, !Self.policies(of: queue).isEmpty {
-            lines.append(.row("\(Self.policies(of: queue)): the broker does not say what it leads to", .dim, nil))
+            lines.append(
+                .row("\(Self.policies(of: queue)): the broker does not report the resulting settings", .dim, nil))
         }
     }
 

@@ -25,7 +25,7 @@ extension ConsoleState {
         return []
     }
 
-    /// Turns to the next part of a detail.
+    /// Goes to the next or the previous section of a detail.
     mutating func turnPane(_ step: Int) {
         if panel.paneStarts.count > 1 {
             list.turnPane(step)
@@ -45,7 +45,7 @@ extension ConsoleState {
     mutating func openSelected() -> [Effect] {
         guard place.isDetail else { return targetObject.map { open($0) } ?? [] }
         guard let opens = list.detail.target(in: detailLines)?.opens else {
-            receipt = .note("this line leads nowhere; ↑↓ choose one that does")
+            receipt = .note("Nothing to open on this line. ↑↓ select another.")
             return []
         }
         return open(opens)
@@ -85,7 +85,7 @@ extension ConsoleState {
             return setFilter("")
         } else if list.problemsOnly {
             list.problemsOnly = false
-            arrive()
+            updateRows()
         } else {
             receipt = nil
         }

@@ -14,7 +14,7 @@ extension MonitorState {
     func hidden(from panel: Panel) -> String? {
         switch panel.hides {
         case .nothing: return nil
-        case .otherUsers: return ownerOfTotals.map { "only those of user \($0)" }
+        case .otherUsers: return ownerOfTotals.map { "only for user \($0)" }
         case .otherVhosts:
             guard wantedQueues.vhost == nil, let vhosts = vhosts.value else { return nil }
             let closed = vhosts.filter(\.isClosed).map(\.name)
@@ -32,13 +32,13 @@ extension MonitorState {
         let things = panel.name
         if let owner = ownerOfTotals {
             if panel.hides == .otherUsers {
-                return "No \(things) of user \(owner); the tag 'monitoring' shows those of others."
+                return "User \(owner) has no \(things). The tag 'monitoring' shows those of all users."
             }
             if vhosts.value?.isEmpty == false { return "There are no \(things) in the vhosts of user \(owner)." }
         }
         if let hidden = hidden(from: panel) { return "No \(things) that this user may see: \(hidden)." }
         // The user's permissions are known only once the vhosts have arrived.
-        if capabilities?.user != nil, vhosts.sampledAt == nil, vhosts.error == nil { return "Asking …" }
+        if capabilities?.user != nil, vhosts.sampledAt == nil, vhosts.error == nil { return "Loading …" }
         return "There are no \(things)."
     }
 }
