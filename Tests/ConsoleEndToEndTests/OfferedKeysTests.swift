@@ -73,6 +73,7 @@ private struct Walk {
         try await visit(.policies, "walk")
         try await visitClients(.connections)
         try await visitClients(.channels)
+        try await visitClients(.consumers)
         let node = try #require(desk.state.monitor.clusterNodes.last?.name)
         try await visit(.nodes, node)
         for action in actions(in: .panel(.failover)) {

@@ -62,6 +62,11 @@ struct QueuesPanelTests {
         let (consumer, holding) = try await Clients.hold(10, of: "work", prefetch: 10, at: uri)
         #expect(holding.held == 10 && holding.redelivered == 0 && holding.ready == 990)
         try await terminal.wait(for: "work", ready: 990, unacked: 10)
+        try terminal.press("9")
+        try await terminal.wait(for: "the consumer with its full prefetch, and a time without an ack") { screen in
+            screen.contains { $0.firstMatch(of: /^>work .* manual +10 +10 +>?[0-9.]+s/) != nil }
+        }
+        try terminal.press("2")
 
         consumer.kill()
         try await terminal.wait(for: "work", ready: 1000, unacked: 0)

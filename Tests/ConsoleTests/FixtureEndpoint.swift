@@ -7,6 +7,7 @@ struct FixtureEndpoint: Inspecting {
     var policyList: [PolicyInfo] = []
     /// The queues that can be read one by one.
     var readable: [QueueInfo] = []
+    var channelList = Fixture.channels
 
     func capabilities() -> EndpointCapabilities { EndpointCapabilities(product: .rabbitMQ, version: version) }
 
@@ -27,11 +28,13 @@ struct FixtureEndpoint: Inspecting {
 
     func connections(_ request: ListRequest) -> Page<ConnectionInfo> { Page(whole: Fixture.connections) }
 
-    func channels(_ request: ListRequest) -> Page<ChannelInfo> { Page(whole: Fixture.channels) }
+    func channels(_ request: ListRequest) -> Page<ChannelInfo> {
+        request.page(of: channelList, name: \.name, vhost: \.vhost)
+    }
 
     func channel(name: String) throws(EndpointError) -> ChannelInfo { throw .notFound(name) }
 
-    func consumers(vhost: String?) -> [ConsumerInfo] { [] }
+    func consumers(vhost: String?) -> [ConsumerInfo] { Fixture.consumers }
 
     func vhosts() -> [VhostInfo] { [VhostInfo(name: "/")] }
 

@@ -23,6 +23,7 @@ private struct Screens {
         ("declare", .queues, ["c"]), ("filter", .queues, ["/", "o", "r"]),
         ("policies", .policies, ["j"]), ("policy", .policies, ["j", .enter]),
         ("set policy", .policies, ["j", .enter, "c"]), ("marks", .queues, [" ", " ", .control("d")]),
+        ("consumers", .consumers, ["G"]), ("consumer", .consumers, ["G", .enter]),
     ]
 
     /// The panels of a cluster that lost a node.

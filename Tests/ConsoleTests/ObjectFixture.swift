@@ -17,6 +17,7 @@ extension Fixture {
             monitor.exchanges = sample(Page(whole: exchanges))
             monitor.connections = sample(Page(whole: connections))
             monitor.channels = sample(Page(whole: channels))
+            monitor[.consumers] = sample(consumerPage())
             monitor.vhosts = sample([VhostInfo(name: "/")])
             monitor.policies = sample(policies)
             if var page = monitor.queues.value {
@@ -88,6 +89,33 @@ extension Fixture {
         channel(2, confirm: false, unacked: 0, unconfirmed: 0, rates: (360, 0, 0, 0)),
         stuckChannel,
     ]
+
+    /// One consumer on each channel: a busy one, one with auto ack, and one that is stuck.
+    static let consumers: [ConsumerInfo] = zip(
+        channels, [("orders.eu", "eu-1"), ("mail", "mailer"), ("payments", "pay-2")]
+    ).map { channel, names in
+        var consumer = ConsumerInfo(consumerTag: names.1)
+        consumer.queue = ObjectID(vhost: "/", name: names.0)
+        consumer.ackRequired = names.0 != "mail"
+        consumer.prefetchCount = channel.prefetchCount
+        consumer.activityStatus = "up"
+        consumer.channelDetails = channel.connectionDetails
+        consumer.channelDetails?.name = channel.name
+        consumer.channelDetails?.number = channel.number
+        consumer.channelDetails?.user = channel.user
+        return consumer
+    }
+
+    /// The consumers after two polls, 42 s apart. Only the first channel has sent acks in between.
+    static func consumerPage() -> Page<ListedConsumer> {
+        var earlier = channels
+        earlier[0].messageStats?.ack = Measured(1)
+        var first = Page(consumers: consumers, channels: earlier)
+        first.measureAckWaits(previous: nil, at: .seconds(18))
+        var page = Page(consumers: consumers, channels: channels)
+        page.measureAckWaits(previous: first, at: .seconds(60))
+        return page
+    }
 
     private static func channel(
         _ number: Int, confirm: Bool, unacked: Int, unconfirmed: Int, rates: (Double, Double, Double, Double)

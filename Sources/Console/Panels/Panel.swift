@@ -8,7 +8,7 @@ import Terminal
 public final class Panel: Sendable {
     /// Every panel, in the order of the tabs. To add one, write its folder and name it here.
     public static let all: [Panel] = [
-        .overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .policies,
+        .overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .policies, .consumers,
     ]
 
     /// Its name in commands, key files and snapshots.

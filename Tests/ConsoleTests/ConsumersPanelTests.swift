@@ -1,0 +1,120 @@
+import Foundation
+import Management
+import Terminal
+import Testing
+
+@testable import Console
+@testable import Monitor
+
+@Suite("the Consumers panel")
+struct ConsumersPanelTests {
+    private func console() throws -> ConsoleState { try Fixture.console(monitor: Fixture.objects(), panel: .consumers) }
+
+    private func queues(_ state: ConsoleState) -> [String] { state.list.rows.map { $0.cells[0].text } }
+
+    /// The consumer of `payments` after polls at these seconds. Each poll may change its channel.
+    private func polled(
+        _ polls: [(second: Int, change: (inout ChannelInfo) -> Void)],
+        consumers: [ConsumerInfo] = [Fixture.consumers[2]]
+    ) throws -> ListedConsumer {
+        var channel = Fixture.channels[2]
+        var previous: Page<ListedConsumer>?
+        for poll in polls {
+            poll.change(&channel)
+            var page = Page(consumers: consumers, channels: [channel])
+            page.measureAckWaits(previous: previous, at: .seconds(poll.second))
+            previous = page
+        }
+        return try #require(previous?.items.first)
+    }
+
+    @Test("at 80×24 it shows queue, client, channel, ack mode, prefetch, unacked and the time without an ack")
+    func list() throws {
+        var state = try Fixture.console(monitor: Fixture.objects())
+        #expect(state.press(["9", "G"]).contains(.show(Panel.consumers.resources)))
+        #expect(
+            state.lines[3...7].map { $0.split(separator: " ").joined(separator: " ") } == [
+                "3 consumers", "QUEUE▲ TAG CLIENT CH ACK PREF UNACK NO ACK",
+                "mail mailer 10.0.4.17:50112 2 auto ∞ 0 -", "orders.eu eu-1 10.0.4.17:50112 1 manual 100 96 0.0s",
+                ">payments pay-2 10.0.4.19:50000 3 manual 10 10 >42s!",
+            ])
+        #expect(state.lines[19].hasPrefix(" pay-2: prefetch is full, no ack for at least 42s. Blocked until"))
+    }
+
+    @Test(
+        "a filter searches the queue, the tag and the client, or compares a field",
+        arguments: [
+            ("orders", ["orders.eu"]), ("pay-2", ["payments"]), ("4.17", ["mail", "orders.eu"]), ("ack=auto", ["mail"]),
+            ("no-ack>30", ["payments"]), ("unacked>50", ["orders.eu"]),
+        ])
+    func filter(text: String, expected: [String]) throws {
+        var state = try console()
+        _ = state.press(["/"] + text.map(Key.character) + [.enter])
+        #expect(queues(state) == expected)
+    }
+
+    @Test("sorted by the time without an ack, the longest comes first; only a blocked consumer is a problem")
+    func sortAndProblems() throws {
+        var state = try console()
+        _ = state.press(["<"])
+        #expect(queues(state) == ["payments", "orders.eu", "mail"])
+        _ = state.press(["!"])
+        #expect(queues(state) == ["payments"])
+    }
+
+    @Test("the detail opens the consumer's queue, and x asks before closing its connection")
+    func detail() throws {
+        var state = try console()
+        _ = state.press(["j", .enter, .enter])
+        #expect(state.list.opened == .queue(QueueID(vhost: "/", name: "orders.eu")))
+        _ = state.press([.escape, "x"])
+        guard case .confirm(let dialog)? = state.dialog else { throw Failure.noDialog }
+        #expect(dialog.mutation == .closeConnection(Fixture.peer, reason: "closed by hand"))
+    }
+
+    private enum Failure: Error { case noDialog }
+
+    @Test("a consumer is blocked after 15 s without an ack, and an ack restarts the time")
+    func ackRestarts() throws {
+        #expect(try !polled([(0, { _ in }), (14, { _ in })]).isBlocked)
+        #expect(try polled([(0, { _ in }), (15, { _ in })]).isBlocked)
+        let acked = try polled([(0, { _ in }), (60, { $0.messageStats?.ack = Measured(1) }), (65, { _ in })])
+        #expect(ConsumerRows.waitText(acked) == "5.0s" && !acked.isBlocked)
+    }
+
+    @Test("the time in which nothing was unacknowledged does not count")
+    func idleTime() throws {
+        let consumer = try polled([(0, { $0.messagesUnacknowledged = 0 }), (3_600, { $0.messagesUnacknowledged = 10 })])
+        #expect(ConsumerRows.waitText(consumer) == "0.0s" && !consumer.isBlocked)
+    }
+
+    @Test("a consumer that still gets deliveries, or whose channel has room for more, is not blocked")
+    func notBlocked() throws {
+        let rejecting = try polled([(0, { _ in }), (60, { $0.messageStats?.deliverGet = Measured(9, rate: 3) })])
+        #expect(ConsumerRows.waitText(rejecting) == ">60s" && !rejecting.isBlocked)
+        var second = Fixture.consumers[2]
+        second.consumerTag = "pay-3"
+        #expect(try !polled([(0, { _ in }), (60, { _ in })], consumers: [Fixture.consumers[2], second]).isBlocked)
+    }
+
+    @Test("without statistics of the channel, the time is shown as not provided")
+    func noStatistics() throws {
+        let consumer = try polled([(0, { $0.messageStats = nil }), (60, { _ in })])
+        #expect(ConsumerRows.waitText(consumer) == "–" && !consumer.isBlocked)
+    }
+
+    @Test("a channel on the second page of channels is found")
+    func secondPage() async throws {
+        let others = (0..<EndpointCapabilities.largestPage).map { ChannelInfo(name: "other (\($0))") }
+        let page = try await PolledList.fetchConsumers(
+            FixtureEndpoint(channelList: others + Fixture.channels), vhost: nil)
+        #expect(page.items.map(\.unacked) == [96, 0, 10])
+    }
+
+    @Test("a snapshot in JSON has the fields of RabbitMQ's API and the channel's unacknowledged deliveries")
+    func json() throws {
+        let text = try SnapshotDocument(Fixture.objects(), panel: .consumers).json()
+        #expect(
+            text.contains(#""consumer_tag" : "pay-2""#) && text.contains(#""channel_messages_unacknowledged" : 96"#))
+    }
+}
