@@ -150,5 +150,6 @@ extension ConsoleState {
 }
 
 extension Action: CustomTestStringConvertible {
+    /// Test reports show the name of an action.
     public var testDescription: String { name }
 }
