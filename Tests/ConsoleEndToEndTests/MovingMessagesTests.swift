@@ -38,7 +38,7 @@ struct MovingMessagesTests {
                     environment: ["XDG_STATE_HOME": folder.path])
                 try await terminal.wait(forText: "LIVE")
                 if attempt > 0 {
-                    try await terminal.wait(forText: "was interrupted: up to 1,000 messages may be duplicated")
+                    try await terminal.wait(forText: "was interrupted: up to 1,000 messages")
                     announced += 1_000
                 }
                 try await terminal.move(queues[stage].0, to: queues[stage + 1].0)

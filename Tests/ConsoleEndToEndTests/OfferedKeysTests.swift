@@ -101,7 +101,9 @@ private struct Walk {
         try await declare("classic")
         var closed: Set<String> = []
         for place in [Place.detail(panel), .panel(panel)] {
-            let (client, _) = try await Clients.hold(0, of: "walk.classic", prefetch: 1, at: uri)
+            // Only these clients subscribe: RabbitMQ lists the consumer of a closed connection for a while.
+            let held = panel == .consumers ? 1 : 0
+            let (client, _) = try await Clients.hold(held, of: "walk.classic", prefetch: 1, at: uri)
             defer { client.kill() }
             await desk.run(panel.name)
             try await desk.wait(for: "a client") { !Set($0.objects(in: panel).map(\.id.name)).isSubset(of: closed) }
