@@ -5,10 +5,13 @@ internal import NIOHTTP1
 ///
 /// An `IdleStateHandler` behind the decoder reports each period of silence. So headers count as traffic only when they
 /// are complete, and a client cannot hold a connection by sending them slowly. A client that waits for an answer gets
-/// two periods. No answer takes as long: that client does not read.
+/// two periods. After that the answer has long been written, and the client is not reading it.
 final class ConnectionGuard: ChannelDuplexHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundIn = HTTPServerResponsePart
+
+    /// How long a request may go on after the listener has stopped.
+    static let stopDelay = TimeAmount.seconds(5)
 
     /// Requests whose headers have arrived and whose answer is not written yet.
     private var unanswered = 0
@@ -16,6 +19,8 @@ final class ConnectionGuard: ChannelDuplexHandler {
     /// Whether one period of silence has passed since the last traffic.
     private var wasSilent = false
     private var isStopping = false
+    /// Completes when the socket has taken the last answer.
+    private var lastAnswer: EventLoopFuture<Void>?
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         wasSilent = false
@@ -31,12 +36,25 @@ final class ConnectionGuard: ChannelDuplexHandler {
 
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
         wasSilent = false
-        context.write(data, promise: promise)
-        guard case .end = Self.unwrapOutboundIn(data) else { return }
+        guard case .end = Self.unwrapOutboundIn(data) else { return context.write(data, promise: promise) }
+        let written = promise ?? context.eventLoop.makePromise()
+        lastAnswer = written.futureResult
+        context.write(data, promise: written)
         unanswered -= 1
-        guard isStopping, unanswered <= 0 else { return }
+        if isStopping, unanswered <= 0 { closeWhenSent(context, mode: .all, promise: nil) }
+    }
+
+    func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
+        guard mode == .output else { return context.close(mode: mode, promise: promise) }
+        // If the client has closed its half, SwiftNIO makes a full close of this one.
+        closeWhenSent(context, mode: mode, promise: promise)
+    }
+
+    /// A full close drops what the socket has not taken yet, so it waits for the last answer.
+    private func closeWhenSent(_ context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
+        guard let lastAnswer else { return context.close(mode: mode, promise: promise) }
         context.flush()
-        context.close(promise: nil)
+        lastAnswer.assumeIsolated().whenComplete { _ in context.close(mode: mode, promise: promise) }
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
@@ -46,7 +64,12 @@ final class ConnectionGuard: ChannelDuplexHandler {
             wasSilent = true
         case is ChannelShouldQuiesceEvent:
             isStopping = true
-            if unanswered <= 0 { context.close(promise: nil) }
+            // A client that sends or reads slowly must not hold up the stop.
+            let timer = context.eventLoop.assumeIsolated().scheduleTask(in: Self.stopDelay) {
+                context.close(promise: nil)
+            }
+            context.channel.closeFuture.whenComplete { _ in timer.cancel() }
+            if unanswered <= 0 { closeWhenSent(context, mode: .all, promise: nil) }
         default: context.fireUserInboundEventTriggered(event)
         }
     }

@@ -51,13 +51,12 @@ extension APIRequest {
 }
 
 extension APIReply {
-    /// The reply as SwiftNIO writes it.
+    /// The reply as SwiftNIO writes it. The answer to HEAD has the length of the body that it leaves out (RFC 9110 §8.6).
     func parts(withBody: Bool) -> [HTTPServerResponsePart] {
-        let body = withBody ? body : []
         let common = [("Content-Length", "\(body.count)"), ("Date", Self.date(time(nil))), ("Server", "Warren")]
         let head = HTTPResponseHead(
             version: .http1_1, status: HTTPResponseStatus(statusCode: status), headers: HTTPHeaders(headers + common))
-        return [.head(head), .body(.byteBuffer(ByteBuffer(bytes: body))), .end(nil)]
+        return [.head(head), .body(.byteBuffer(ByteBuffer(bytes: withBody ? body : []))), .end(nil)]
     }
 
     /// "Sun, 06 Nov 1994 08:49:37 GMT" (RFC 9110 §5.6.7). `strftime` would use the language of the console's user.

@@ -7,7 +7,7 @@ import Testing
 
 @Suite struct ConnectionGuardTests {
     enum Event: Sendable {
-        case headers, endOfBody, answer, silence, stop
+        case headers, endOfBody, answer, silence, stop, stopDelay
     }
 
     @Test(
@@ -19,6 +19,7 @@ import Testing
             [.headers, .endOfBody, .silence, .silence],
             [.headers, .endOfBody, .headers, .endOfBody, .silence, .answer, .silence, .silence],
             [.stop],
+            [.headers, .stop, .stopDelay],
             [.headers, .stop, .endOfBody, .answer],
             [.headers, .endOfBody, .headers, .endOfBody, .stop, .answer, .answer],
         ])
@@ -33,6 +34,7 @@ import Testing
             case .endOfBody: try channel.writeInbound(HTTPServerRequestPart.end(nil))
             case .answer: try channel.writeOutbound(HTTPServerResponsePart.end(nil))
             case .silence: channel.pipeline.fireUserInboundEventTriggered(IdleStateHandler.IdleStateEvent.all)
+            case .stopDelay: channel.embeddedEventLoop.advanceTime(by: ConnectionGuard.stopDelay)
             case .stop: channel.pipeline.fireUserInboundEventTriggered(ChannelShouldQuiesceEvent())
             }
         }

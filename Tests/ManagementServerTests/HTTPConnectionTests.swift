@@ -77,6 +77,7 @@ import Testing
         try await withListener { _, client, _ throws in
             client.send(Self.request("HEAD /api/whoami", "Connection: close\r\n"))
             #expect(try await client.answersUntilClosed() == [200])
+            #expect(!client.received.contains("Content-Length: 0"))
             #expect(client.received.hasSuffix(" GMT\r\nServer: Warren\r\n\r\n"))
         }
     }
@@ -108,6 +109,22 @@ import Testing
             client.send(Self.whoAmI)
             try await client.channel.close(mode: .output).get()
             #expect(try await client.answersUntilClosed() == [200])
+        }
+    }
+
+    @Test("a client that has closed its sending half gets all of an answer that is larger than the socket's buffer")
+    func halfClosedLargeAnswer() async throws {
+        try await withListener { _, client, _ throws in
+            let padding = String(repeating: "x", count: 100_000)
+            let body = #"{"arguments":{"padding":"\#(padding)"}}"#
+            for number in 1...80 {
+                client.send(Self.declare("q\(number)", "Content-Length: \(body.utf8.count)\r\n") + body)
+            }
+            _ = try await client.answers(80)
+            client.send(Self.request("GET /api/queues"))
+            try await client.channel.close(mode: .output).get()
+            #expect(try await client.answersUntilClosed().last == 200)
+            #expect(client.received.utf8.count > 80 * padding.utf8.count && client.received.hasSuffix("}]"))
         }
     }
 
