@@ -34,8 +34,6 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
     private var pacing = ReadPacing()
     /// Whether a pause of `pacing` is under way.
     private var isPausing = false
-    /// Bytes read since the last tick.
-    private var bytesRead = 0
     /// Whether the socket may have left something unsent. Asking it for all connections would take long.
     private var mayHaveUnsent = false
 
@@ -75,7 +73,6 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var bytes = unwrapInboundIn(data)
-        bytesRead += bytes.readableBytes
         if var kept = unused {
             unused = nil
             kept.writeBuffer(&bytes)
@@ -97,10 +94,11 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
-        if bytesRead > 0, !isPausing, pacing.shouldPause(afterReading: bytesRead, at: driver.now.nanoseconds) {
+        if !isPausing, let connection,
+            pacing.shouldPause(afterReading: connection.takePublishesInRow(), at: driver.now.nanoseconds)
+        {
             pause(context)
         }
-        bytesRead = 0
         driver.tick()
     }
 

@@ -16,7 +16,9 @@ extension Channel {
             throw ProtocolException(.syntaxError, "method frame without a method")
         }
         let id = MethodID(rawValue: UInt32(bigEndian: frame.payload.loadUnaligned(as: UInt32.self)))
+        let previous = currentMethod
         currentMethod = id
+        connection.noteMethod(isPublish: id == BasicPublish.id, on: number)
         switch id {
         case BasicPublish.id:
             return try receivePublish(frame, rest)
@@ -27,7 +29,7 @@ extension Channel {
         case RelayMark.id where connection.isRelay:
             try receiveRelayMark(frame.payload)
         default:
-            try receive(connection.decode(frame.payload))
+            try receive(connection.decode(frame.payload), after: previous)
         }
         return frame.byteCount
     }
@@ -41,7 +43,7 @@ extension Channel {
         try settle(tag, multiple: payload[12] & 1 != 0, .ack)
     }
 
-    private func receive(_ method: Method) throws(ProtocolException) {
+    private func receive(_ method: Method, after previous: MethodID?) throws(ProtocolException) {
         switch method {
         case .channelOpen:
             throw ProtocolException(.channelError, "second 'channel.open' seen")
@@ -94,7 +96,7 @@ extension Channel {
         case .basicConsume(let consume):
             try receive(consume)
         case .basicCancel(let cancel):
-            receive(cancel)
+            receive(cancel, isAfterPublish: previous == BasicPublish.id)
         case .basicGet(let get):
             ask(.get(queue: try named(get.queue), noAck: get.noAck), for: method, noWait: false)
         case .basicNack(let nack):
@@ -192,15 +194,15 @@ extension Channel {
             noWait: consume.noWait)
     }
 
-    private func receive(_ cancel: BasicCancel) {
+    private func receive(_ cancel: BasicCancel, isAfterPublish: Bool) {
         if let consumer = consumer(cancel.consumerTag) {
             if consumer.queue.relayed?.cancel(consumer) == true {
                 // Deliveries on their way must reach the client before the answer.
                 waiting = .request(.basicCancel(cancel), noWait: cancel.noWait)
                 return
             }
-            if consumer.isInRotation, consumer.queue.classic?.isScheduled == true {
-                // The channel may just have published a message for this consumer.
+            if isAfterPublish, consumer.isInRotation, consumer.queue.classic?.isScheduled == true {
+                // The message may be for this consumer.
                 return ask(.cancel(queue: consumer.queue.name), for: .basicCancel(cancel), noWait: cancel.noWait)
             }
             stop(consumer)

@@ -31,6 +31,9 @@ public final class Connection {
     @exclusivity(unchecked) var virtualHost: VirtualHost
     var clientProperties = FieldTable()
 
+    /// Publishes since `takePublishesInRow`, nil if other methods came too, and the channel of the last method.
+    @exclusivity(unchecked) private var publishesInRow: UInt64? = 0
+    @exclusivity(unchecked) private var lastChannel: UInt16 = 0
     var octets = OctetCounters()
     var readings = Readings(OctetCounters())
 
@@ -381,6 +384,22 @@ extension Connection {
             publishedCopies = 0
         }
         return publishedBytes >= node.publishAllowance || publishedCopies >= Limits.publishedCopies
+    }
+
+    /// The number of publishes since the last call, if the client has sent no other method and used only one channel.
+    /// Otherwise nil.
+    public func takePublishesInRow() -> UInt64? {
+        defer { publishesInRow = 0 }
+        return publishesInRow
+    }
+
+    @inline(__always)
+    func noteMethod(isPublish: Bool, on channel: UInt16) {
+        if isPublish, channel == lastChannel {
+            publishesInRow? &+= 1
+        } else {
+            (publishesInRow, lastChannel) = (nil, channel)
+        }
     }
 
     /// Counts a publish. Each queue that takes the message keeps an entry for it.
