@@ -68,6 +68,8 @@ final class TopicTrie {
     private var remembered = 0
     private var searches = 0
 
+    deinit { forgetStates() }
+
     func insert(_ number: UInt64, pattern: [UInt8]) {
         forgetStates()
         var branch = root
@@ -133,6 +135,8 @@ final class TopicTrie {
     private func forgetStates() {
         // `start` may be nil although there are states: a match that empties the cache goes on, and adds some.
         guard !states.isEmpty else { return }
+        // States refer to each other in circles.
+        for state in states.values { state.next = [:] }  // order-free: each by itself
         states.removeAll()
         start = nil
         remembered = 0
