@@ -52,6 +52,6 @@ extension Node {
     /// Forgets a deleted queue once nothing names it any more.
     @inline(__always)
     func letGo(of queue: Queue) {
-        if queue.isDeleted, !queue.isNamed { retired[queue.id] = nil }
+        if queue.isDeleted, !queue.isReferenced { retired[queue.id] = nil }
     }
 }

@@ -211,7 +211,7 @@ public final class Node {
         queuesByID[queue.id] = nil
         if let owner = queue.settings.exclusiveOwner { exclusiveQueues[owner]?.removeAll { $0 == queue.id } }
         queueList.remove(queue)
-        if queue.isNamed { retired[queue.id] = queue }
+        if queue.isReferenced { retired[queue.id] = queue }
         let count = queue.quorum?.counts.messages ?? queue.stored?.readyCount ?? 0
         queue.stored?.discardReady()
         tellConsumers(of: queue)

@@ -17,7 +17,7 @@ extension Channel {
         case .settled: if others == 0 { noteConfirms() }
         case .refused: settleConfirms(number, through: number, isRefused: true)
         case .mustBeDurable:
-            // An early confirm stands in for the disk. Beside other events it would count as one of them.
+            // Only if the disk is all that it waits for: the disk's answer follows, and would count as a second event.
             if others == 0, let record = publish.message.record { node.allowEarlyConfirm(number, of: self, record) }
             node.store.confirmWhenDurable(self, publish: number)
         }

@@ -4,8 +4,8 @@ internal import AMQP
 ///
 /// Every node of a cluster has a `Queue` for every queue. The messages are in its `contents`.
 final class Queue {
-    /// What holds a queue's messages. It refers back to its queue without keeping it alive, so lists and callbacks must
-    /// keep the `Queue` itself.
+    /// What holds a queue's messages. It refers back to its queue without keeping it alive, so a list or a callback must
+    /// keep the `Queue` itself, or check that it is not deleted.
     enum Contents {
         /// The messages are on this node.
         case classic(ClassicQueue)
@@ -217,9 +217,9 @@ final class Queue {
     /// Whether the only consumer subscribed as exclusive.
     var hasExclusiveConsumer: Bool { consumers.count == 1 && consumers.first?.isExclusive == true }
 
-    /// Whether unacknowledged deliveries or consumers name the queue. They do not keep it alive.
+    /// Whether unacknowledged deliveries or consumers refer to the queue. They do not keep it alive.
     @inline(__always)
-    var isNamed: Bool { unackedCount + relayedUnacked > 0 || !consumers.isEmpty }
+    var isReferenced: Bool { unackedCount + relayedUnacked > 0 || !consumers.isEmpty }
 
     /// Whether an auto-delete queue has lost its last consumer (AMQP 0-9-1, `queue.declare` auto-delete).
     var isAbandoned: Bool { settings.isAutoDelete && hadConsumer && consumers.isEmpty && !isDeleted && isLocal }

@@ -33,7 +33,7 @@ final class Cooling {
     /// Cools unacknowledged messages in slices, once in `Limits.coolingWindows` memory checks. Many of them reach the
     /// disk only after their delivery.
     func coolUnacked(inMemoryCheck number: UInt64) {
-        // Not only in every tenth check itself: a census of very many queues may end in a later one.
+        // Compares periods, because the caller skips a check while it counts very many queues.
         guard number / Limits.coolingWindows > lastPass else { return }
         lastPass = number / Limits.coolingWindows
         // A commit may be reading some of them back.

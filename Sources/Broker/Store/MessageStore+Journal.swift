@@ -136,7 +136,7 @@ extension MessageStore {
         append(.begunAnew, byteCount: 8).storeBytes(of: queue.id.littleEndian, as: UInt64.self)
     }
 
-    /// Adds a record of the first kind, or with the number of a commit one of the second.
+    /// Adds a record of `kind`. In a commit of several slices it is of `kindInCommit`, and begins with the commit's number.
     @inline(__always)
     private func append(
         _ kind: RecordKind, or kindInCommit: RecordKind, ofCommit commit: UInt64?, byteCount: Int

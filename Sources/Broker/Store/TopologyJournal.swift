@@ -15,7 +15,7 @@ final class TopologyJournal {
 
     /// Unowned: the store outlives its parts.
     private unowned(unsafe) let store: MessageStore
-    /// The segments from this one on hold the whole topology.
+    /// The oldest segment that the topology needs.
     private(set) var floor: UInt64 = 0
     /// Bytes that writing it again took the last time.
     private(set) var byteCount = 0
@@ -29,7 +29,7 @@ final class TopologyJournal {
     var isDurable: Bool { written <= store.journal.durable }
     var isRewriting: Bool { rewrite != nil }
 
-    /// A start has read the topology from the segments from this one on.
+    /// A start has read the journal, whose first segment is this one.
     func recovered(from segment: UInt64) { floor = segment }
 
     func journal(_ change: TopologyChange, index: UInt64) {

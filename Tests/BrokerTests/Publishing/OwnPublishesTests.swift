@@ -98,6 +98,34 @@ struct OwnPublishesTests {
         #expect(count { publish(4 * Limits.deadLettersPerTick, on: 2) } != nil)
     }
 
+    @Test("while dead letters are stuck, only the first request waits for them")
+    func stuck() {
+        declare("dead")
+        declare(
+            "q",
+            [
+                "x-max-length": .int32(1), "x-dead-letter-exchange": .string(""),
+                "x-dead-letter-routing-key": .string("dead"),
+            ])
+        publish(5)
+        node.isMirrorBehind = true
+        #expect(count() == nil)
+        client.tick(at: node.now.advanced(milliseconds: Limits.catchUpMilliseconds).nanoseconds)
+        client.tick()
+        #expect(client.names == ["queue.declare-ok"])
+        #expect(count() == 5)
+    }
+
+    @Test("a consumer that is cancelled gets nothing more from another channel")
+    func cancelBusy() {
+        declare()
+        consume()
+        publish(5)
+        client.send(BasicCancel(consumerTag: "c"), 2)
+        client.tick()
+        #expect(client.names == ["basic.cancel-ok"])
+    }
+
     @Test("a consumer that is cancelled right after a publish still gets the message")
     func cancel() {
         declare()

@@ -8,6 +8,8 @@ struct DeadLetterWait {
     var isFetching = false
     /// Whether `resumeDeadLettering` will be called once a chunk has been read.
     var isReadingChunks = false
+    /// Whether a request has waited in vain; see `catchUp`. Later ones do not wait, until the queue has caught up.
+    var isBehind = false
     /// What a deletion of the queue waits for: the dead letters up to a sequence, but only until a deadline.
     var deletion: (sequence: UInt64, deadline: Instant)?
 }

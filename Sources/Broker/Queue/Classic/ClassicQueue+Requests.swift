@@ -3,22 +3,29 @@ internal import Journal
 
 /// Requests about a classic queue on this node.
 extension ClassicQueue {
-    /// Does before a request what the tick would do after it: delivers to waiting consumers, and drops expired and surplus
-    /// messages. So a channel's next command sees what the channel has published, as in RabbitMQ.
+    /// Does before a request what the tick would do after it: gives waiting consumers one turn, and drops expired and
+    /// surplus messages. So a channel's next command sees what the channel has published, as in RabbitMQ.
     ///
     /// Returns false if the request has been postponed, because dropping takes longer. It does not wait for messages that
-    /// come later, nor for ever: the target of dead letters may be stuck.
+    /// come later, nor for more than `Limits.catchUpMilliseconds`: the target of dead letters may be stuck.
     func catchUp(before pending: PendingRequest, budget: inout Int) -> Bool {
-        if isScheduled {
-            let share = min(budget, Limits.deliveriesPerTurn)
-            budget -= share - deliver(budget: share)
-        }
+        let before = readyCount
+        if isScheduled { _ = deliver(budget: min(budget, Limits.deliveriesPerTurn)) }
         if hasExpiring { _ = dropExpired() }
+        budget -= max(0, before - readyCount)
         if isNotedOverLength { _ = dropHead(budget: &budget) }
+        if !mustDropHead(through: .max) { deadLettering.isBehind = false }
+        switch pending.request {
         // A deletion waits for dead letters by its own rule; see `mustWait`.
-        if case .deleteQueue = pending.request { return true }
+        case .deleteQueue, .cancel: return true
+        default: break
+        }
         let wait = pending.wait ?? (lastSequence, node.now.advanced(milliseconds: Limits.catchUpMilliseconds))
-        guard mustDropHead(through: wait.sequence), node.now < wait.deadline, node.store.failure == nil else {
+        guard mustDropHead(through: wait.sequence), !deadLettering.isBehind, node.store.failure == nil else {
+            return true
+        }
+        guard node.now < wait.deadline else {
+            deadLettering.isBehind = true
             return true
         }
         var postponed = pending

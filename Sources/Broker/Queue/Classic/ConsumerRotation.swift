@@ -1,6 +1,6 @@
 internal import DequeModule
 
-/// The consumers of a classic queue that have credit, in round-robin order.
+/// The consumers of a classic queue that may take a delivery, in round-robin order.
 struct ConsumerRotation {
     private var consumers = Deque<Consumer>()
     /// Cancelled consumers among them. Each leaves at its next turn, or earlier if there are many.

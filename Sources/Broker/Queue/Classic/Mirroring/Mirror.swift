@@ -53,25 +53,24 @@ final class Mirror {
         assembly = nil
     }
 
-    /// Handles a frame from the leader; always returns true.
+    /// Handles a frame from the leader.
     func take(
         _ kind: ClusterFrame.Kind, _ header: MirrorHeader, _ payload: UnsafeRawBufferPointer, from peer: UInt32
-    ) throws(ClusterFrame.Failure) -> Bool {
+    ) throws(ClusterFrame.Failure) {
         if kind == .mirrorBegin {
             guard let begin = MirrorBegin(payload) else { throw .malformed }
             abandon()
             (leader, self.header) = (peer, header)
             hasBegun = true
             self.begin(begin)
-            return true
+            return
         }
         guard header.session == self.header.session, header.epoch == self.header.epoch, peer == leader else {
-            return true
+            return
         }
         var rest = payload
         while !rest.isEmpty { try carryOut(&rest) }
         acknowledge()
-        return true
     }
 
     private func begin(_ begin: MirrorBegin) {

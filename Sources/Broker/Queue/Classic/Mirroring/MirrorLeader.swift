@@ -34,7 +34,7 @@ final class MirrorLeader {
         let waiter: MirrorWaiter
     }
 
-    /// Unowned: the queue outlives it.
+    /// Owns this object. Not used after `end`: others may keep a leader longer than its queue.
     unowned let classic: ClassicQueue
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node

@@ -105,13 +105,12 @@ final class Mirrors {
         guard let header = MirrorHeader(frame.payload) else { throw .malformed }
         switch frame.kind {
         case .mirrorBegin, .mirrorOperations:
-            guard isRestored, waiting[frame.group] == nil, node.topologyIndex >= header.index,
-                try give(frame.kind, frame.group, frame.payload, header, from: peer)
-            else {
+            guard isRestored, waiting[frame.group] == nil, node.topologyIndex >= header.index else {
                 waiting[frame.group, default: []].append(
                     Waiting(peer: peer, kind: frame.kind, payload: Array(frame.payload)))
                 return
             }
+            try give(frame.kind, frame.group, frame.payload, header, from: peer)
         case .mirrorRefused:
             guard let leader = node.queue(id: frame.group)?.mirrorLeader, header.epoch > leader.epoch else { return }
             leader.superseded()
@@ -121,24 +120,24 @@ final class Mirrors {
         }
     }
 
-    /// Hands a leader's frame to the mirror; always returns true.
+    /// Hands a leader's frame to the mirror.
     private func give(
         _ kind: ClusterFrame.Kind, _ id: UInt64, _ payload: UnsafeRawBufferPointer, _ header: MirrorHeader,
         from peer: UInt32
-    ) throws(ClusterFrame.Failure) -> Bool {
+    ) throws(ClusterFrame.Failure) {
         // The queue has been deleted meanwhile.
-        guard let queue = node.queue(id: id), let mirroring = queue.mirroring else { return true }
+        guard let queue = node.queue(id: id), let mirroring = queue.mirroring else { return }
         guard header.epoch >= mirroring.epoch else {
             member.write(.mirrorRefused, id, to: peer) {
                 MirrorHeader(epoch: mirroring.epoch, session: header.session, index: mirroring.index).encode(into: &$0)
             }
-            return true
+            return
         }
         // The metadata here knows this epoch, and only the leader that it names is obeyed.
         guard header.epoch == mirroring.epoch, mirroring.leader.node == peer, let mirror = queue.mirror else {
-            return true
+            return
         }
-        return try mirror.take(kind, header, payload.dropFirst(MirrorHeader.byteCount), from: peer)
+        try mirror.take(kind, header, payload.dropFirst(MirrorHeader.byteCount), from: peer)
     }
 
     private func feed() {
@@ -150,11 +149,11 @@ final class Mirrors {
                     // The header was readable when the frame came.
                     guard let header = MirrorHeader(payload), node.topologyIndex >= header.index else { return false }
                     do throws(ClusterFrame.Failure) {
-                        return try give(next.kind, id, payload, header, from: next.peer)
+                        try give(next.kind, id, payload, header, from: next.peer)
                     } catch {
                         member.linkReset(next.peer)
-                        return true
                     }
+                    return true
                 }
                 guard isTaken else { break }
                 frames.removeFirst()
