@@ -1,7 +1,7 @@
 internal import AMQP
 public import Journal
 
-/// What the node does when its disk answers or fails. `MessageStore` does the writing.
+/// What the node does when its disk answers or fails. The answer itself arrives in `MessageStore.written`.
 extension Node {
     /// The disk failure after which nothing can be stored any more.
     public var storageFailure: StorageError? { store.failure }

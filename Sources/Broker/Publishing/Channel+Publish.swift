@@ -243,7 +243,7 @@ extension Channel {
         node.publish(publish, from: .client(self))
     }
 
-    /// Refuses a message from another node that takes this one for the leader of a queue.
+    /// Refuses a relayed message: its sender believes that this node leads the queue, but it does not.
     private func refuse(_ publish: Publish) {
         if let record = publish.message.record { node.store.release(record) }
         if registerConfirm(of: publish, .refused) == nil { node.counters.dropUnroutable &+= 1 }

@@ -1,7 +1,7 @@
 internal import Journal
 
 /// Puts messages into queues. Every publish takes this path: a client's, a commit's, a dead letter, and one of the
-/// management API.
+/// management API. It cannot fail any more: `Channel.receivePublish` and `Node+ControlPublish.swift` do the checks.
 extension Node {
     /// Takes a message to its queues, and registers what a client's confirm waits for. The queues take over the
     /// reference to its record.
@@ -119,7 +119,7 @@ extension Node {
         if taking.isEmpty { store.release(record) } else { put(record, publish.message, into: taking) }
     }
 
-    /// Returns whether the message is persistent and one of the queues is durable.
+    /// Appends a message to local queues, and journals it if necessary. Returns whether its confirm must wait for the disk.
     @inline(__always) @discardableResult
     private func put(_ record: RecordPosition, _ message: PublishedMessage, into queues: [Queue]) -> Bool {
         if queues.count > 1 { store.memory.retain(record, by: UInt32(queues.count - 1)) }

@@ -113,7 +113,7 @@ final class Queue {
     }
 
     /// A mirrored queue has got a new leader: this node or another. The stored messages stay.
-    func moveContents(to leader: UInt32) {
+    func switchLeader(to leader: UInt32) {
         currentContents =
             leader == node.number
             ? .classic(stored ?? ClassicQueue(self)) : .relayed(RelayedQueue(self, on: leader, copy: stored))

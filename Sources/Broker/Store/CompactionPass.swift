@@ -120,7 +120,7 @@ final class CompactionPass {
         guard !node.store.isBusy else {
             // Let the disk catch up first.
             isParked = true
-            node.store.afterWrite { [self] in goOn(in: $0) }
+            node.store.whenBacklogShrinks { [self] in goOn(in: $0) }
             return
         }
         let start = node.store.journal.appended

@@ -45,13 +45,17 @@ final class JournalSpace {
         guard let last = lastEmptySegment else { return compact() }
         // Until this node has joined its Raft groups, any segment may hold records of theirs.
         guard !node.storedGroups.isHeld else { return }
-        // The topology before it was last written as a whole can go, and the records of Raft groups before their last
-        // snapshots. A cluster's topology is a Raft group.
+        // Keep the newest whole copy of the topology, each Raft group's last snapshot, and all behind them. A cluster's
+        // topology is a Raft group.
         let topologyFloor = node.cluster == nil ? store.topology.floor : .max
         let floor = min(topologyFloor, node.replicas.floor ?? .max)
         let below = store.journal.segmentSizes.last { $0.segment <= last && $0.segment < floor }
-        if let below { return removal = (below.segment, store.journal.appended) }
-        // Messages behind these segments may keep garbage in the journal until these are gone: all of it counts.
+        if let below {
+            // A later call removes them, when the disk has got this far.
+            removal = (below.segment, store.journal.appended)
+            return
+        }
+        // Segments go oldest first, so these block all later ones: weigh the rewrite against the whole journal.
         let size = damagedThrough == nil ? store.journal.byteCount : .max
         #if PLANTED_FAULTS
             if node.plantedFault == .unreadableFirstIndex, last >= topologyFloor {

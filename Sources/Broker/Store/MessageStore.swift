@@ -58,7 +58,7 @@ final class MessageStore {
     /// The last waiter, if more publishes may join it. Those that are on their way to the disk must not wait for later
     /// ones.
     @exclusivity(unchecked) private var openRun: ConfirmRun?
-    private var afterNextWrite: [(Node) -> Void] = []
+    private var awaitingBacklog: [(Node) -> Void] = []
     private var onAllWritten: (() -> Void)?
     /// Records that nothing waits for are written after a moment, so that more of them share one write.
     private var isFlushTimerSet = false
@@ -180,7 +180,7 @@ final class MessageStore {
         release(entry.record)
     }
 
-    /// Journals the ends of this tick's messages in one record, behind the slips of their dead letters.
+    /// Journals this tick's dead letters for other nodes, then in one record the messages that have ended.
     func journalEnds() {
         node.rollForward.postDeadLetters()
         guard !ended.isEmpty else { return }
@@ -259,12 +259,12 @@ final class MessageStore {
     }
 
     /// Calls `resume` after the next write, or when the mirrors have caught up.
-    func afterWrite(_ resume: @escaping (Node) -> Void) { afterNextWrite.append(resume) }
+    func whenBacklogShrinks(_ resume: @escaping (Node) -> Void) { awaitingBacklog.append(resume) }
 
-    /// Resumes the work of `afterWrite`.
+    /// Resumes the work of `whenBacklogShrinks`.
     func resumeWriters() {
-        let waiting = afterNextWrite
-        afterNextWrite = []
+        let waiting = awaitingBacklog
+        awaitingBacklog = []
         for resume in waiting { resume(node) }
     }
 
@@ -326,7 +326,7 @@ final class MessageStore {
         guard pieces.allSatisfy({ $0.location < journal.readable }) else {
             // Compaction has copied the record, and the disk does not have the copy yet.
             isFlushDue = true
-            return afterWrite { $0.store.fetch(pieces, completed: completed) }
+            return whenBacklogShrinks { $0.store.fetch(pieces, completed: completed) }
         }
         let fetch = JournalFetch(pieces)
         let node: Node = node

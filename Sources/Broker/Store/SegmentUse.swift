@@ -1,4 +1,5 @@
-/// Counts unsettled messages and chunks by segment. A segment can be removed if it and all before it have none.
+/// Counts unsettled messages and chunks by segment. A segment is removed only if it and all before it have none;
+/// `JournalSpace.reclaim` has the other conditions.
 struct SegmentUse {
     private var first: UInt64 = 0
     private var counts: ContiguousArray<Int> = []

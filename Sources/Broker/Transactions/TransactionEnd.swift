@@ -199,7 +199,7 @@ final class TransactionEnd: CommitWaiter {
         }
         if isJournaled(in: node) {
             // Wait for the disk and for mirrors, as a publisher would.
-            if node.isDiskBehind { return resumeAfterWrite(in: node) }
+            if node.isDiskBehind { return waitForBacklog(in: node) }
             if mayTakeSeveralTicks { number = node.store.openCommit() }
         }
         phase = .applying
@@ -208,8 +208,8 @@ final class TransactionEnd: CommitWaiter {
 
     private func isJournaled(in node: Node) -> Bool { isCommit && node.store.journal.keepsBytes }
 
-    private func resumeAfterWrite(in node: Node) -> Bool {
-        node.store.afterWrite { $0.later(.endTransaction(self)) }
+    private func waitForBacklog(in node: Node) -> Bool {
+        node.store.whenBacklogShrinks { $0.later(.endTransaction(self)) }
         return true
     }
 
@@ -276,7 +276,7 @@ final class TransactionEnd: CommitWaiter {
             return true
         }
         // A commit that has begun must not wait for mirrors: they may wait for its end.
-        if node.store.isBehind { return resumeAfterWrite(in: node) }
+        if node.store.isBehind { return waitForBacklog(in: node) }
         node.committing = self
         let progress = node.store.inSlice(ofCommit: number) {
             let progress = apply(in: node)

@@ -42,7 +42,7 @@ public final class FileStorage: Storage, @unchecked Sendable {
     var unsynced: UnsyncedBytes
 
     /// Only touched on the reader's thread.
-    private let opened: OpenedSegments
+    private let opened: SegmentFiles
 
     /// Keeps the journal in a directory. `post` runs its closure on the owner's loop. `roomBytes` are prepared ahead
     /// for the next segment.
@@ -54,7 +54,7 @@ public final class FileStorage: Storage, @unchecked Sendable {
         self.sync = sync
         self.roomBytes = roomBytes
         self.post = post
-        opened = OpenedSegments(directory)
+        opened = SegmentFiles(directory)
         unsynced = UnsyncedBytes(syncs: sync == .always)
         prepare()
     }

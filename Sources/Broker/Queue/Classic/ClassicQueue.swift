@@ -3,15 +3,16 @@ internal import Journal
 /// The messages of a classic queue in this node's store, and their delivery. On a mirror it is the copy, which delivers
 /// nothing.
 ///
-/// A message keeps its sequence for life. `ready` holds messages that were never delivered, `returned` those that came
-/// back. `returned` is delivered first: its sequences are lower than all in `ready`.
+/// A message keeps its sequence for life. The sequences in `returned` are lower than all in `ready`.
 final class ClassicQueue {
     /// Owns this object.
     unowned let queue: Queue
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
 
+    /// Messages that were never delivered.
     @exclusivity(unchecked) var ready = EntryRing<QueueEntry>()
+    /// Requeued messages, and on a mirror the whole copy. They are delivered before `ready`.
     @exclusivity(unchecked) var returned = SortedEntries()
     /// Rejected messages that wait to be dead-lettered.
     @exclusivity(unchecked) var rejected = SortedEntries()

@@ -28,6 +28,7 @@ extension QuorumQueue {
     /// Asks for the number of ready messages. Goes through the log, so that the count includes what this node's clients
     /// have published before.
     private func askForCount(_ origin: Origin) {
+        // `deleteIf` deletes nothing: it only asks whether the queue may be deleted, and its answer has the count.
         ask(QuorumRequest(kind: .count, origin: origin)) { $0.deleteIf(unused: false, empty: false) }
     }
 

@@ -29,10 +29,10 @@ extension Queue {
         guard old != new else { return }
         mirroring = new
         defer { mirrorsOfNode?.review() }
-        guard let mirrors = mirrorsOfNode, mirrors.isRestored else { return moveContents(to: new.leader.node) }
+        guard let mirrors = mirrorsOfNode, mirrors.isRestored else { return switchLeader(to: new.leader.node) }
         switch (classic, new.leader.node == node.number) {
         case (let classic?, false): standDown(classic, for: new.leader.node, in: mirrors)
-        case (nil, true): takeOver(from: old)
+        case (nil, true): becomeLeader(from: old)
         case (let classic?, true) where old?.epoch != new.epoch:
             classic.endLeading(isDone: false)
             beginMirroring()
@@ -40,7 +40,7 @@ extension Queue {
             if let old { node.recordMirrors(of: self, old, new) }
             lead(classic, in: mirrors)
         case (nil, false):
-            if old?.leader.node != new.leader.node { moveContents(to: new.leader.node) }
+            if old?.leader.node != new.leader.node { switchLeader(to: new.leader.node) }
             follow(in: mirrors)
             if old?.leader != new.leader { reattachConsumers() }
         }
@@ -89,7 +89,7 @@ extension Queue {
         classic.discardReady()
         classic.dropRejected()
         classic.rotation.removeAll()
-        moveContents(to: leader)
+        switchLeader(to: leader)
         // Consumers of other nodes' clients are cancelled, and their nodes take them to the new leader. Consumers of
         // this node's clients are taken there below.
         for consumer in activeConsumers where consumer.channel.connection.isRelay {
@@ -100,11 +100,11 @@ extension Queue {
         reattachConsumers()
     }
 
-    /// This mirror becomes the leader. It delivers its copy, with the messages that clients of the old leader held.
-    private func takeOver(from old: QueueMirroring?) {
+    /// This mirror is promoted to leader. It delivers its copy, with the messages that clients of the old leader held.
+    private func becomeLeader(from old: QueueMirroring?) {
         guard let copy = storedOrNew() else { return }
         copy.mirror.take()?.end()
-        moveContents(to: node.number)
+        switchLeader(to: node.number)
         let requeued = copy.markDeliveredCopies()
         copy.hasExpiring = copy.readyCount > 0
         copy.reading.checkedUpTo = 0

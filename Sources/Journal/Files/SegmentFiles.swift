@@ -6,8 +6,8 @@
     internal import Darwin
 #endif
 
-/// Segments that are open for reading, the most recently used ones. Belongs to one thread.
-final class OpenedSegments: @unchecked Sendable {
+/// Reads and deletes the files of segments. The most recently used ones stay open. Belongs to one thread.
+final class SegmentFiles: @unchecked Sendable {
     /// Most files that stay open.
     private static let count = 16
     private let directory: DataDirectory
