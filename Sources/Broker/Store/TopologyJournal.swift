@@ -42,7 +42,8 @@ final class TopologyJournal {
     /// delete them. Returns whether there were any.
     func journalCascade() -> Bool {
         var hasAny = false
-        for host in store.node.virtualHosts.values where !host.gone.isEmpty {  // order-free: a change concerns one of them
+        // order-free: a change concerns one of them
+        for host in store.node.virtualHosts.values where !host.gone.isEmpty {
             let gone = host.gone
             host.gone = []
             guard store.journal.keepsBytes else { continue }
