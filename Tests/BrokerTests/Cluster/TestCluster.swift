@@ -256,7 +256,7 @@ final class TestCluster {
 
     /// The ids of the queues in "/" of a node by their names.
     func queues(_ number: Int) throws -> [String: UInt64] {
-        let queues = try #require(node(number).virtualHosts["/"]).queues.values
+        let queues = try #require(node(number).virtualHosts["/"]).queuesByName.values
         return Dictionary(uniqueKeysWithValues: queues.map { ($0.name, $0.id) })
     }
 
