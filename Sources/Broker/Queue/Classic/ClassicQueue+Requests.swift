@@ -30,8 +30,13 @@ extension ClassicQueue {
         }
         var postponed = pending
         postponed.wait = wait
-        queue.postpone(postponed)
-        retryDeadLetteringLater()
+        if queue.deadLetters == nil {
+            // Dropping has used up this tick's budget, and goes on in the next.
+            node.submit(postponed)
+        } else {
+            queue.postpone(postponed)
+            retryDeadLetteringLater()
+        }
         return false
     }
 
