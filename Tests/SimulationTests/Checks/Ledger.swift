@@ -34,6 +34,7 @@ final class Ledger {
     private var touchedFirst: [Placement] = []
     /// Persistent messages confirmed in this tick before the disk had them.
     private var early: [MessageModel] = []
+    private var lastTick: UInt64 = 0
     /// How many missing messages each reason has excused, to check that every reason occurs.
     private(set) var expired = 0
     private(set) var dropped = 0
@@ -126,6 +127,7 @@ final class Ledger {
     }
 
     func tickEnded(time: UInt64) -> String? {
+        lastTick = time
         defer {
             touched.removeAll(keepingCapacity: true)
             touchedFirst.removeAll(keepingCapacity: true)
@@ -151,7 +153,9 @@ final class Ledger {
     ) -> String? {
         let (step, time) = now
         // Only for consumers: the answer to a `basic.get` may come later than the message was taken.
-        if consumer != nil, placement.mustHaveExpired(at: time) { return "\(placement.name) after its time" }
+        // A consumer that waits gets a new message in the next tick, even one with a TTL of 0.
+        let isNew = placement.message.handledTime ?? .max > lastTick
+        if consumer != nil, !isNew, placement.mustHaveExpired(at: time) { return "\(placement.name) after its time" }
         if placement.message.isRefused, placement.place.name == Topology.rejecting {
             return "\(placement.name), which was refused there"
         }
