@@ -284,7 +284,7 @@ extension Queue {
         if limits.limitsLength { classic.noteLength() }
     }
 
-    /// When a message that arrives now expires: at its own time or after the queue's message TTL, whichever is earlier.
+    /// The expiry of a new message: the earlier of its own expiry and the end of the queue's message TTL.
     @inline(__always)
     func expiry(of expiry: UInt64) -> UInt64 {
         guard let lifetime = limits.messageTTL else { return expiry }
