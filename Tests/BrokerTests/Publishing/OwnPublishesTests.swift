@@ -17,6 +17,17 @@ struct OwnPublishesTests {
         client.forgetFrames()
     }
 
+    /// Declares "q" with a length limit, and "dead" for its dead letters.
+    private func declareDeadLettering(above length: Int32) {
+        declare("dead")
+        declare(
+            "q",
+            [
+                "x-max-length": .int32(length), "x-dead-letter-exchange": .string(""),
+                "x-dead-letter-routing-key": .string("dead"),
+            ])
+    }
+
     private func consume(prefetch: UInt16 = 0) {
         client.send(BasicQos(prefetchCount: prefetch), 2)
         client.send(BasicConsume(queue: "q", consumerTag: "c"), 2)
@@ -72,13 +83,7 @@ struct OwnPublishesTests {
 
     @Test("a purge does not remove surplus messages that are still to be dead-lettered")
     func purgeAfterDeadLetters() {
-        declare("dead")
-        declare(
-            "q",
-            [
-                "x-max-length": .int32(10), "x-dead-letter-exchange": .string(""),
-                "x-dead-letter-routing-key": .string("dead"),
-            ])
+        declareDeadLettering(above: 10)
         publish(1_000)
         client.send(QueuePurge(queue: "q"), 1)
         #expect(count("dead") == 990)
@@ -87,26 +92,14 @@ struct OwnPublishesTests {
 
     @Test("a request does not wait for surplus messages that another channel publishes after it")
     func flood() {
-        declare("dead")
-        declare(
-            "q",
-            [
-                "x-max-length": .int32(10), "x-dead-letter-exchange": .string(""),
-                "x-dead-letter-routing-key": .string("dead"),
-            ])
+        declareDeadLettering(above: 10)
         publish(1_000)
         #expect(count { publish(4 * Limits.deadLettersPerTick, on: 2) } != nil)
     }
 
     @Test("while dead letters are stuck, only the first request waits for them")
     func stuck() {
-        declare("dead")
-        declare(
-            "q",
-            [
-                "x-max-length": .int32(1), "x-dead-letter-exchange": .string(""),
-                "x-dead-letter-routing-key": .string("dead"),
-            ])
+        declareDeadLettering(above: 1)
         publish(5)
         node.isMirrorBehind = true
         #expect(count() == nil)
