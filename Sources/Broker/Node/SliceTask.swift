@@ -41,7 +41,7 @@ final class Remains {
             remains.ready.removeFirst()
             budget -= 1
         }
-        while budget > 0, let entry = remains.returned.popFirst() {
+        while budget > 0, let entry = remains.sorted.popFirst() {
             node.store.forget(entry)
             budget -= 1
         }

@@ -202,7 +202,7 @@ final class MessageStore {
         for queue in deliveredQueues {
             guard let classic = queue.stored else { continue }
             classic.isDeliveryNoted = false
-            guard queue.unackedCount > 0 || !classic.returned.isEmpty, !queue.isDeleted else { continue }
+            guard queue.unackedCount > 0 || !classic.sorted.isEmpty, !queue.isDeleted else { continue }
             MessageName(queue: queue.id, sequence: classic.deliveredUpTo)
                 .write(append(.delivered, byteCount: MessageName.byteCount))
         }

@@ -98,7 +98,7 @@ final class Packing {
 
 /// How far a pass has come in a queue: the last sequences that it has looked at.
 struct PackingPlace {
-    var returned: UInt64 = 0
+    var sorted: UInt64 = 0
     var ready: UInt64 = 0
 }
 
@@ -106,14 +106,14 @@ extension ClassicQueue {
     /// Packs the messages behind a place, as far as the budget goes; returns whether all have been visited.
     func pack(from place: inout PackingPlace, budget: inout Int) -> Bool {
         var seen: [UInt64] = []
-        returned.visit(after: place.returned) { entry in
+        sorted.visit(after: place.sorted) { entry in
             guard budget > 0 else { return false }
             budget -= 1
-            place.returned = entry.sequence
+            place.sorted = entry.sequence
             seen.append(entry.sequence)
             return true
         }
-        for sequence in seen { _ = returned.update(sequence, node.store.packing.packed) }
+        for sequence in seen { _ = sorted.update(sequence, node.store.packing.packed) }
         var index = ready.firstPlace(from: place.ready + 1) { $0.sequence }
         while index < ready.count, budget > 0 {
             budget -= 1

@@ -20,7 +20,7 @@ struct CoolingProgress {
     /// Bytes of messages that came back to the queue, or came late to a mirror, when later ones had already been checked.
     /// If they are many, `spilledUpTo` and `cooledUpTo` go back to the head.
     var lateBytes = 0
-    /// Messages in `ready` up to this sequence need not be checked again then: the late ones are all in `returned`.
+    /// Messages in `ready` up to this sequence need not be checked again then: the late ones are all in `sorted`.
     var readyCooledUpTo: UInt64 = 0
 }
 
@@ -60,7 +60,7 @@ extension ClassicQueue {
             }
             return true
         }
-        let wasWhole = visitReturned(limit: reading.runLength, take)
+        let wasWhole = sorted.visit(limit: reading.runLength, take)
         if wasWhole {
             var place = ready.firstPlace(from: sequence) { $0.sequence }
             let end = min(ready.count, place + 2 * reading.runLength)
@@ -157,7 +157,7 @@ extension ClassicQueue {
             kept = entry.sequence
             return true
         }
-        if returned.visit(limit: .max, keeps) {
+        if sorted.visit(limit: .max, keeps) {
             var place = 0
             while place < ready.count, keeps(ready[place]) { place += 1 }
         }
@@ -172,7 +172,7 @@ extension ClassicQueue {
         return false
     }
 
-    /// A message has been put into `returned`. It must be checked for cooling even if later ones already were.
+    /// A message has been put into `sorted`. It must be checked for cooling even if later ones already were.
     func noteLate(_ entry: QueueEntry) {
         guard !entry.isCold else { return }
         guard entry.sequence <= max(cooling.spilledUpTo, cooling.readyCooledUpTo) else { return cooling.doneAt = nil }
@@ -208,7 +208,7 @@ extension ClassicQueue {
     /// Replaces ready messages behind a sequence, in their order, by what `change` returns, until that is nil. Returns
     /// whether it never was.
     private func replace(after sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
-        guard returned.replace(after: sequence, change) else { return false }
+        guard sorted.replace(after: sequence, change) else { return false }
         var place = ready.firstPlace(from: max(sequence, cooling.readyCooledUpTo) + 1) { $0.sequence }
         while place < ready.count {
             guard let changed = change(ready[place]) else { return false }

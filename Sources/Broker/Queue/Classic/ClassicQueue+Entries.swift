@@ -25,7 +25,7 @@ extension ClassicQueue {
     func entry(_ sequence: UInt64) -> QueueEntry? {
         let place = ready.firstPlace(from: sequence) { $0.sequence }
         if place < ready.count, ready[place].sequence == sequence { return ready[place] }
-        return returned.entry(sequence) ?? rejected.entry(sequence)
+        return sorted.entry(sequence) ?? rejected.entry(sequence)
     }
 
     /// Changes the waiting message with this sequence. Returns whether it was there and `change` returned something.
@@ -36,16 +36,12 @@ extension ClassicQueue {
             ready[place] = changed
             return true
         }
-        return returned.update(sequence, change) || rejected.update(sequence, change)
+        return sorted.update(sequence, change) || rejected.update(sequence, change)
     }
-
-    /// Visits at most `limit` returned messages in the order of their sequences, until `visit` returns false. Returns
-    /// whether it never did.
-    func visitReturned(limit: Int, _ visit: (QueueEntry) -> Bool) -> Bool { returned.visit(limit: limit, visit) }
 
     /// Sequences of all unsettled messages; complete only while clients hold none.
     var heldRanges: [ClosedRange<UInt64>] {
-        var ranges = returned.sequenceRuns
+        var ranges = sorted.sequenceRuns
         for place in 0..<ready.count {
             let sequence = ready[place].sequence
             if let last = ranges.last, last.upperBound + 1 == sequence {
@@ -69,7 +65,7 @@ extension ClassicQueue {
     /// The next ready messages behind a sequence, up to another one.
     func readyEntries(after sequence: UInt64, through last: UInt64, limit: Int) -> [QueueEntry] {
         var found: [QueueEntry] = []
-        returned.visit(after: sequence) { entry in
+        sorted.visit(after: sequence) { entry in
             guard entry.sequence <= last, found.count < limit else { return false }
             found.append(entry)
             return true
@@ -87,7 +83,7 @@ extension ClassicQueue {
     func readyCount(through sequence: UInt64) -> Int {
         var count = ready.firstPlace(from: sequence + 1) { $0.sequence }
         if !ready.isEmpty, ready.first.sequence > sequence { count = 0 }
-        _ = returned.visit(limit: .max) { entry in
+        _ = sorted.visit(limit: .max) { entry in
             guard entry.sequence <= sequence else { return false }
             count += 1
             return true
@@ -97,8 +93,8 @@ extension ClassicQueue {
 
     /// The sequences of all ready messages, as ranges without any other message.
     var readyRanges: [ClosedRange<UInt64>] {
-        var ranges = returned.sequenceRuns
-        // Returned messages have lower sequences than those in `ready`.
+        var ranges = sorted.sequenceRuns
+        // The messages in `sorted` have lower sequences than those in `ready`.
         if !ready.isEmpty { ranges.append(ready.first.sequence...lastSequence) }
         return ranges
     }

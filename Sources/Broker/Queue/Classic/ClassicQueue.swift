@@ -3,7 +3,7 @@ internal import Journal
 /// The messages of a classic queue in this node's store, and their delivery. On a mirror it is the copy, which delivers
 /// nothing.
 ///
-/// A message keeps its sequence for life. The sequences in `returned` are lower than all in `ready`.
+/// A message keeps its sequence for life. The sequences in `sorted` are lower than all in `ready`.
 final class ClassicQueue {
     /// Owns this object.
     unowned let queue: Queue
@@ -13,7 +13,7 @@ final class ClassicQueue {
     /// Messages that were never delivered.
     @exclusivity(unchecked) var ready = EntryRing<QueueEntry>()
     /// Requeued messages, and on a mirror the whole copy. They are delivered before `ready`.
-    @exclusivity(unchecked) var returned = SortedEntries()
+    @exclusivity(unchecked) var sorted = SortedEntries()
     /// Rejected messages that wait to be dead-lettered.
     @exclusivity(unchecked) var rejected = SortedEntries()
     @exclusivity(unchecked) var lastSequence: UInt64 = 0
@@ -63,8 +63,8 @@ final class ClassicQueue {
 
     var limits: QueueLimits { queue.limits }
     /// Memory of its entries, in bytes.
-    var residentBytes: Int { ready.residentBytes + returned.residentBytes + rejected.residentBytes }
-    var readyCount: Int { ready.count + returned.count }
+    var residentBytes: Int { ready.residentBytes + sorted.residentBytes + rejected.residentBytes }
+    var readyCount: Int { ready.count + sorted.count }
 
     // MARK: Messages in
 
@@ -85,7 +85,7 @@ final class ClassicQueue {
 
     /// Puts a message back at its position.
     func putBack(_ entry: QueueEntry) {
-        returned.insert(entry)
+        sorted.insert(entry)
         if let mirrorLeader { mirrorLeader.returned(entry) }
         readyBytes += Int(entry.bodyBytes)
         if entry.isCold { coldReady += 1 } else { noteLate(entry) }
@@ -137,7 +137,7 @@ final class ClassicQueue {
             bytes -= Int(entry.bodyBytes)
             return true
         }
-        guard returned.visit(limit: .max, { isDead($0) }) else { return last }
+        guard sorted.visit(limit: .max, { isDead($0) }) else { return last }
         var place = 0
         while place < ready.count, isDead(ready[place]) { place += 1 }
         return last
@@ -180,11 +180,11 @@ final class ClassicQueue {
         return entry
     }
 
-    var firstEntry: QueueEntry? { returned.first ?? (ready.isEmpty ? nil : ready.first) }
+    var firstEntry: QueueEntry? { sorted.first ?? (ready.isEmpty ? nil : ready.first) }
 
     func removeFirst() -> QueueEntry? {
         let entry: QueueEntry
-        if let back = returned.popFirst() {
+        if let back = sorted.popFirst() {
             entry = back
         } else if !ready.isEmpty {
             entry = ready.first
@@ -205,9 +205,9 @@ final class ClassicQueue {
             mirrorLeader?.purged(readyRanges) { readyCount(through: $0) }
             node.store.journalPurge(of: self)
         }
-        var remains = QueueRemains(ready: EntryRing(), returned: SortedEntries())
+        var remains = QueueRemains(ready: EntryRing(), sorted: SortedEntries())
         swap(&remains.ready, &ready)
-        swap(&remains.returned, &returned)
+        swap(&remains.sorted, &sorted)
         (readyBytes, coldReady) = (0, 0)
         if remains.count > 0 { node.later(.release(Remains(remains))) }
     }
@@ -269,9 +269,9 @@ final class ClassicQueue {
 /// Messages of a purged or deleted queue that are still to be released.
 struct QueueRemains: ~Copyable {
     var ready: EntryRing<QueueEntry>
-    var returned: SortedEntries
+    var sorted: SortedEntries
 
-    var count: Int { ready.count + returned.count }
+    var count: Int { ready.count + sorted.count }
 }
 
 extension Queue {

@@ -1,6 +1,6 @@
 internal import Journal
 
-/// A mirror's copy of a queue. The messages are in `returned`, in order, so they are delivered first if this node
+/// A mirror's copy of a queue. The messages are in `sorted`, in order, so they are delivered first if this node
 /// becomes the leader.
 extension ClassicQueue {
     /// Takes a message from the leader; returns whether it was written down. The record carries one reference.
@@ -8,7 +8,7 @@ extension ClassicQueue {
         _ record: RecordPosition, _ shape: MessageRecord.Shape, _ message: MirrorOperation.Message
     ) -> Bool {
         lastSequence = max(lastSequence, message.sequence)
-        guard returned.entry(message.sequence) == nil else {
+        guard sorted.entry(message.sequence) == nil else {
             node.store.release(record)
             return false
         }
@@ -23,7 +23,7 @@ extension ClassicQueue {
         let entry = QueueEntry(
             sequence: message.sequence, record: record, bodyBytes: UInt32(clamping: shape.bodyBytes), flags: flags,
             expiry: expiry)
-        returned.insert(entry)
+        sorted.insert(entry)
         readyBytes += Int(entry.bodyBytes)
         noteLate(entry)
         return isKept
@@ -31,7 +31,7 @@ extension ClassicQueue {
 
     /// The leader has removed a message.
     func endCopy(of sequence: UInt64) {
-        guard let entry = returned.remove(sequence) else { return }
+        guard let entry = sorted.remove(sequence) else { return }
         readyBytes -= Int(entry.bodyBytes)
         if entry.isCold { coldReady -= 1 }
         node.drop(entry, of: queue)
@@ -44,7 +44,7 @@ extension ClassicQueue {
 
     /// Adds a message of the copy that was recovered from the journal.
     func restoreCopy(_ entry: QueueEntry) {
-        returned.insert(entry)
+        sorted.insert(entry)
         readyBytes += Int(entry.bodyBytes)
         if entry.isCold { coldReady += 1 }
         lastSequence = max(lastSequence, entry.sequence)
@@ -53,13 +53,13 @@ extension ClassicQueue {
     /// Removes all messages outside the ranges that the leader holds; returns the ranges that are missing here.
     func keepOnly(_ held: [ClosedRange<UInt64>]) -> [ClosedRange<UInt64>] {
         var ended: [UInt64] = []
-        _ = returned.visit(limit: .max) { entry in
+        _ = sorted.visit(limit: .max) { entry in
             if !held.hold(entry.sequence) { ended.append(entry.sequence) }
             return true
         }
         for sequence in ended { endCopy(of: sequence) }
         if let last = held.last { lastSequence = max(lastSequence, last.upperBound) }
-        return held.subtracting(returned.sequenceRuns)
+        return held.subtracting(sorted.sequenceRuns)
     }
 
     /// Empties the copy. The record `begunAnew` cancels all earlier records of the queue, so that the same messages can
@@ -77,7 +77,7 @@ extension ClassicQueue {
         for entry in delivered {
             var marked = entry
             marked.flags |= QueueEntry.redelivered
-            _ = returned.update(entry.sequence) { _ in marked }
+            _ = sorted.update(entry.sequence) { _ in marked }
         }
         return delivered.count
     }
