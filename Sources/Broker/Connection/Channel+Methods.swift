@@ -161,7 +161,6 @@ extension Channel {
                 try checkNotReserved(name, "queue")
             }
             if name.isEmpty { name = node.uniqueName(prefix: "amq.gen-") }
-            try QueueArguments.check(declare.arguments, queue: name, virtualHost: connection.virtualHost.name)
         }
         let settings = QueueDefinition(
             isDurable: declare.durable, isAutoDelete: declare.autoDelete,

@@ -127,7 +127,8 @@ extension Channel {
     @inline(__always)
     var hasChannelCredit: Bool { channelPrefetch == 0 || channelUnacked < channelPrefetch }
 
+    /// The consumer that has waited longest comes first: otherwise the same one would use up the credit every time.
     private func resumeConsumers() {
-        for consumer in consumers.all { consumer.queue.resume(consumer) }
+        for consumer in consumers.all.sorted(by: { $0.lastTag < $1.lastTag }) { consumer.queue.resume(consumer) }
     }
 }

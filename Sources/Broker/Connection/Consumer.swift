@@ -1,7 +1,7 @@
 internal import AMQP
 
 /// One subscription: deliveries of a queue to a channel, and how many of them may be unacknowledged at once.
-final class Consumer {
+final class Consumer: Ranked {
     let tag: String
     /// The tag as the short string that `basic.deliver` carries.
     let encodedTag: [UInt8]
@@ -10,6 +10,7 @@ final class Consumer {
     let isAutomaticAck: Bool
     let isExclusive: Bool
     let arguments: FieldTable
+    let priority: Int32
     /// Most deliveries unacknowledged at once; 0 means no limit (RabbitMQ, "Consumer Prefetch").
     let prefetch: Int
     @exclusivity(unchecked) var unacked = 0
@@ -22,6 +23,8 @@ final class Consumer {
     @exclusivity(unchecked) var isStalled = false
     /// Has got a delivery since it last waited for room.
     @exclusivity(unchecked) var wasServed = false
+    /// The tag of its last delivery from a classic queue on this node; 0 before the first.
+    @exclusivity(unchecked) var lastTag: UInt64 = 0
     /// Its places in the lists of its queue and of its channel.
     var queuePosition = 0
     var channelPosition = 0
@@ -35,6 +38,7 @@ final class Consumer {
         isExclusive = consume.exclusive
         self.prefetch = prefetch
         arguments = consume.arguments
+        priority = Int32(clamping: arguments[ConsumerArguments.priority]?.integer ?? 0)
     }
 
     /// Memory of the deliveries that a quorum queue has sent here and that wait for room.
@@ -44,10 +48,10 @@ final class Consumer {
         return quorum.subscriptions[subscription]?.pendingBytes ?? 0
     }
 
-    /// Whether the prefetch limits of the consumer and its channel allow another delivery. Automatic acks settle at
-    /// once and need no credit.
+    /// Whether the prefetch limits of the consumer and its channel allow another delivery. Automatic acks use up no
+    /// credit, but wait while the channel has none, as in RabbitMQ.
     @inline(__always)
     func hasCredit(on channel: Channel) -> Bool {
-        isAutomaticAck || ((prefetch == 0 || unacked < prefetch) && channel.hasChannelCredit)
+        (prefetch == 0 || unacked < prefetch) && channel.hasChannelCredit
     }
 }

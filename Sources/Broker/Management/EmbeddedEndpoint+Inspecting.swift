@@ -91,7 +91,7 @@ extension EmbeddedEndpoint {
                     guard vhost == nil || queue.virtualHost.name == vhost,
                         queue.relayed == nil
                     else { return }
-                    infos += queue.activeConsumers.map(node.info(of:))
+                    infos += queue.subscribed.map(node.info(of:))
                 }, finished: { reply(infos) })
         }
         return lists.flatMap { $0 }

@@ -88,11 +88,6 @@ public struct EmbeddedEndpoint: Inspecting, Administering {
         let definition = QueueDefinition(
             isDurable: settings.durable, isAutoDelete: settings.autoDelete,
             arguments: try FieldTable(settings.arguments, about: resource))
-        do throws(ProtocolException) {
-            try QueueArguments.check(definition.arguments, queue: name, virtualHost: vhost)
-        } catch {
-            throw .refused(resource, reason: error.text)
-        }
         _ = try await carryOut(
             .declareQueue(name: name, settings: definition, passive: false), in: vhost, about: resource)
     }

@@ -1,7 +1,7 @@
 internal import Management
 
 /// Validates a policy by RabbitMQ 3.10's rules, with its error texts (`rabbit_policy`, `rabbit_policies`,
-/// `rabbit_mirror_queue_misc`). Settings that this broker does not implement are refused; it implements `ha-*`.
+/// `rabbit_mirror_queue_misc`).
 extension PolicyInfo {
     /// All validation errors in one text; nil for a valid policy.
     var refusal: String? {
@@ -43,13 +43,6 @@ extension PolicyInfo {
         if !unknown.isEmpty {
             let pairs = unknown.map { "{\(JSONValue.string($0.key).erlangTerm),\($0.value.erlangTerm)}" }
             return "[\(pairs.joined(separator: ","))] are not recognised policy settings"
-        }
-        // RabbitMQ accepts it, but here it would have no effect.
-        if let (name, _) = sorted.first(where: { PolicySetting.notImplemented.contains($0.key) }) {
-            return "policy setting '\(name)' is not implemented yet"
-        }
-        if definition["dead-letter-strategy"] == "at-least-once" {
-            return "dead-letter-strategy 'at-least-once' is not implemented yet"
         }
         return nil
     }
@@ -104,11 +97,6 @@ private struct PolicySetting {
     /// What the value is, for error texts.
     let noun: String
     let takes: @Sendable (JSONValue) -> Bool
-
-    /// Settings that this broker does not implement. They are refused: accepting them would promise their effect.
-    static let notImplemented = [
-        "queue-mode", "max-in-memory-length", "max-in-memory-bytes", "max-age", "stream-max-segment-size-bytes",
-    ]
 
     static let byName: [String: PolicySetting] = [
         "alternate-exchange": text("alternate exchange name"),

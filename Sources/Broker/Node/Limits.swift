@@ -36,6 +36,8 @@ enum Limits {
     static let deadLetterBytesPerTick = 1_048_576
     /// Dead-lettering that finds no room at the target is retried after this, nanoseconds.
     static let deadLetterPauseNanoseconds: UInt64 = 1_000_000
+    /// How often a quorum queue looks again whether a queue takes a dead letter that it keeps.
+    static let keptDeadLetterMilliseconds: UInt64 = 1000
     /// How long the deletion of a queue waits for its last dead letters, milliseconds.
     static let deletionMilliseconds: UInt64 = 30_000
     /// How long any other request waits until its queue has dropped expired and surplus messages.

@@ -143,7 +143,11 @@ extension Node {
             return try declareQueue(request, name, settings, passive: passive, from: origin, in: host)
         case .deleteQueue(let name, let ifUnused, let ifEmpty):
             return try deleteQueue(request, name, ifUnused: ifUnused, ifEmpty: ifEmpty, from: origin, in: host)
-        case .purgeQueue(let name), .consume(let name, _, _), .get(let name, _):
+        case .consume(let name, let consume, _):
+            let queue = try usableQueue(name, by: origin, in: host)
+            try ConsumerArguments.check(consume.arguments, of: queue)
+            return try queue.carryOut(request, from: origin)
+        case .purgeQueue(let name), .get(let name, _):
             return try usableQueue(name, by: origin, in: host).carryOut(request, from: origin)
         case .cancel: return .done
         case .bind(let exchange, let binding):
@@ -251,7 +255,14 @@ extension Node {
             if !passive, classic.mustWait(toCarryOut: request, from: origin) { return nil }
         }
         if passive { return try usableQueue(name, by: origin, in: host).carryOut(request, from: origin) }
-        if settings.isQuorum { try QuorumSettings.check(settings, queue: name, virtualHost: host.name) }
+        do throws(ProtocolException) {
+            try QueueArguments.check(settings, queue: name, virtualHost: host.name)
+        } catch {
+            // Such arguments must not make a queue, but an existing one only compares those that it knows.
+            guard let known = host.queuesByName[name] else { throw error }
+            try checkEquivalent(known, settings)
+            return try known.carryOut(request, from: origin)
+        }
         return propose(.declareQueue(virtualHost: host.name, name: name, settings: settings), from: origin)
     }
 

@@ -77,7 +77,7 @@ extension Node {
         for (outbox, ids) in targets {
             let letter = OutboxSlip.Letter(
                 sequence: outbox.letters.lastSequence, lifetime: publish.message.lifetime,
-                isPersistent: publish.message.isPersistent, isDeadLetter: !publisher.isClientCommit(on: publish.route),
+                isPersistent: publish.message.isPersistent, isDeadLetter: !publisher.mustArrive(on: publish.route),
                 targets: ids)
             if case .commit(let end, _) = publisher {
                 end.post(letter, to: outbox, isDeadLetter: publish.route.isDeadLetter)
@@ -100,7 +100,7 @@ extension Node {
             unroutable(message, from: publisher.channel)
             return .settled
         }
-        if publish.route.mayRefuse, !publisher.isClientCommit(on: publish.route),
+        if publish.route.mayRefuse, !publisher.mustArrive(on: publish.route),
             publish.queues.contains(where: { $0.refuses(message) })
         {
             enqueueWhereRoom(record, of: publish)

@@ -40,12 +40,12 @@ enum Publisher {
         }
     }
 
-    /// Whether the message belongs to a client's commit. Then no queue may refuse it: the commit must not lose a part.
-    /// Dead letters travel in commits too, but could grow a full queue without limit.
+    /// Whether no queue may refuse the message; see `TransactionEnd.mustArrive`. Other dead letters travel in commits too,
+    /// but could grow a full queue without limit.
     @inline(__always)
-    func isClientCommit(on route: Route) -> Bool {
+    func mustArrive(on route: Route) -> Bool {
         guard case .commit(let end, _) = self else { return false }
-        return end.channel != nil && !route.isDeadLetter
+        return end.mustArrive && !route.isDeadLetter
     }
 }
 

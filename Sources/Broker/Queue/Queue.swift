@@ -210,9 +210,9 @@ final class Queue {
 
     // MARK: Consumers
 
-    /// The consumers that get deliveries. A cancelled consumer stays in `consumers` for some ticks, and its channel may be
+    /// The consumers that are not cancelled. A cancelled consumer stays in `consumers` for some ticks, and its channel may be
     /// gone by then.
-    var activeConsumers: [Consumer] { consumers.all.filter { !$0.isCancelled } }
+    var subscribed: [Consumer] { consumers.all.filter { !$0.isCancelled } }
 
     /// Whether the only consumer subscribed as exclusive.
     var hasExclusiveConsumer: Bool { consumers.count == 1 && consumers.first?.isExclusive == true }
@@ -265,6 +265,6 @@ final class Queue {
 
     func remove(_ consumer: Consumer) {
         consumers.remove(consumer)
-        classic?.touch()
+        classic?.removed(consumer)
     }
 }

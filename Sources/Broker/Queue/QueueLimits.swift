@@ -30,43 +30,27 @@ struct QueueLimits: Hashable {
 
     private init() {}
 
+    /// The longest TTL and the longest `expires` in a declaration: ten years of 365 days, in milliseconds.
+    private static let longestTime = 315_360_000_000
+
     /// Reads a queue's arguments. Throws RabbitMQ's errors for invalid values.
     init(_ arguments: FieldTable, queue: String, virtualHost: String) throws(ProtocolException) {
-        func invalid(_ name: String, _ why: String) -> ProtocolException {
-            ProtocolException(
-                .preconditionFailed, "invalid arg '\(name)' for queue '\(queue)' in vhost '\(virtualHost)': \(why)")
-        }
-        func number(_ name: String) throws(ProtocolException) -> UInt64? {
-            guard let value = arguments[name] else { return nil }
-            guard let number = value.integer else {
-                throw invalid(name, "\"expected integer, got \(value.erlangType)\"")
-            }
-            guard number >= 0 else { throw invalid(name, "{value_negative,\(number)}") }
-            return UInt64(number)
-        }
-        /// Milliseconds that a timer can wait (RabbitMQ's MAX_EXPIRY_TIMER).
+        let reader = ArgumentReader(arguments, queue: queue, virtualHost: virtualHost)
         func milliseconds(_ name: String) throws(ProtocolException) -> UInt64? {
-            let value = try number(name)
-            if let value, value > UInt64(UInt32.max) { throw invalid(name, "{value_too_large,\(value)}") }
-            return value
+            guard let value = try reader.count(name) else { return nil }
+            guard value <= Self.longestTime else { throw reader.invalid(name, "{value_too_large,\(value)}") }
+            return UInt64(value)
         }
-        maxLength = try number("x-max-length").map { Int(clamping: $0) }
-        maxBytes = try number("x-max-length-bytes").map { Int(clamping: $0) }
+        maxLength = try reader.count("x-max-length")
+        maxBytes = try reader.count("x-max-length-bytes")
         messageTTL = try milliseconds("x-message-ttl")
         expires = try milliseconds("x-expires")
-        if expires == 0 { throw invalid("x-expires", "{value_zero,0}") }
-        if let overflow = arguments["x-overflow"] {
-            guard case .bytes = overflow else {
-                throw invalid("x-overflow", "{unacceptable_type,\(overflow.erlangType)}")
-            }
-            switch overflow.text {
-            case "drop-head": break
-            case "reject-publish": rejectsPublishes = true
-            case "reject-publish-dlx":
-                rejectsPublishes = true
-                deadLettersRefused = true
-            default: throw invalid("x-overflow", "invalid_overflow")
-            }
+        if expires == 0 { throw reader.invalid("x-expires", "{value_zero,0}") }
+        switch try reader.text("x-overflow") {
+        case nil, "drop-head": break
+        case "reject-publish": rejectsPublishes = true
+        case "reject-publish-dlx": (rejectsPublishes, deadLettersRefused) = (true, true)
+        default: throw reader.invalid("x-overflow", "invalid_overflow")
         }
     }
 }

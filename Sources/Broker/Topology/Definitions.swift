@@ -21,6 +21,11 @@ struct QueueDefinition: Hashable, Sendable {
     /// Whether it is replicated by Raft.
     var isQuorum: Bool { arguments[QueueArguments.type]?.text == QuorumSettings.type }
 
+    /// The highest priority that the queue tells apart; 0 if it has no priorities.
+    var maxPriority: UInt8 { UInt8(clamping: arguments[QueueArguments.maxPriority]?.integer ?? 0) }
+    /// Whether only one consumer at a time gets deliveries (RabbitMQ, "Consumers": single active consumer).
+    var hasSingleActiveConsumer: Bool { arguments[QueueArguments.singleActiveConsumer] == .boolean(true) }
+
     /// A plain queue unless told otherwise.
     init(
         isDurable: Bool = false, isAutoDelete: Bool = false, exclusiveOwner: ConnectionID? = nil,

@@ -168,7 +168,8 @@ extension Node {
             throw differs("auto_delete", "'\(settings.isAutoDelete)'", "'\(current.isAutoDelete)'")
         }
         try checkEquivalent(
-            QueueArguments.compared, "queue", queue.name, host, settings.arguments, current.arguments)
+            QueueArguments.compared(isQuorum: current.isQuorum), "queue", queue.name, host, settings.arguments,
+            current.arguments)
     }
 
     private func deleteQueue(

@@ -1,58 +1,82 @@
 internal import AMQP
 
-/// The optional arguments of `queue.declare` that have an effect here (RabbitMQ, "Queues": optional arguments). Unknown
-/// arguments are kept and shown but change nothing, as in RabbitMQ.
+/// The optional arguments of `queue.declare` (RabbitMQ, "Queues": optional arguments). Unknown arguments are kept and
+/// shown but change nothing, as in RabbitMQ.
 enum QueueArguments {
     static let type = "x-queue-type"
+    static let maxPriority = "x-max-priority"
+    static let singleActiveConsumer = "x-single-active-consumer"
+    /// Hints about memory and files. They change nothing: every queue here moves its backlog to the disk by itself.
+    private static let mode = "x-queue-mode"
+    private static let version = "x-queue-version"
+    private static let inMemory = ["x-max-in-memory-length", "x-max-in-memory-bytes"]
 
-    /// RabbitMQ's arguments that are not implemented yet. They are refused, because clients would rely on them.
-    static let notImplemented = [
-        "x-max-priority", "x-single-active-consumer", "x-queue-mode", "x-max-in-memory-length", "x-max-in-memory-bytes",
-    ]
+    private static let lengths = ["x-max-length", "x-max-length-bytes"]
+    private static let deadLetters = [DeadLetterTarget.exchangeArgument, DeadLetterTarget.routingKeyArgument]
+    private static let ofClassicQueues = [maxPriority, mode, version, "x-queue-master-locator"]
+    private static let ofQuorumQueues =
+        [QuorumSettings.groupSize, QuorumSettings.deliveryLimit, QuorumSettings.deadLetterStrategy] + inMemory
+    private static let ofStreams = ["x-max-age", "x-stream-max-segment-size-bytes", "x-initial-cluster-size"]
 
-    /// Arguments that must be the same when a queue is declared again.
-    static let compared = [
-        type, "x-expires", "x-message-ttl", DeadLetterTarget.exchangeArgument, DeadLetterTarget.routingKeyArgument,
-        QuorumSettings.deadLetterStrategy, "x-max-length", "x-max-length-bytes", "x-overflow",
-        QuorumSettings.deliveryLimit, QuorumSettings.groupSize,
-    ]
+    /// Arguments that must be the same when a queue is declared again, in the order in which RabbitMQ compares them.
+    static func compared(isQuorum: Bool) -> [String] { isQuorum ? comparedOfQuorumQueues : comparedOfClassicQueues }
 
-    /// Throws for arguments that RabbitMQ refuses or that are not implemented yet.
-    static func check(
-        _ arguments: FieldTable, queue: String, virtualHost: String
-    ) throws(ProtocolException) {
-        _ = try DeadLetterTarget(arguments, queue: queue, virtualHost: virtualHost)
-        let kind = try kind(arguments, queue: queue, virtualHost: virtualHost)
-        if kind == QuorumSettings.type {
-            try QuorumSettings.check(arguments, queue: queue, virtualHost: virtualHost)
-        } else {
-            // order-free: an array
-            for name in QuorumSettings.own where arguments[name] != nil {
-                throw QuorumSettings.wrongType(name, queue, virtualHost, "rabbit_classic_queue")
-            }
+    private static let comparedOfClassicQueues: [String] = [
+        ["x-expires", "x-message-ttl"], deadLetters, lengths,
+        [maxPriority, "x-overflow", mode, version, singleActiveConsumer, type],
+    ].flatMap { $0 }
+    private static let comparedOfQuorumQueues: [String] = [
+        deadLetters, [QuorumSettings.deadLetterStrategy, "x-expires"], lengths, inMemory,
+        ["x-overflow", singleActiveConsumer, type, QuorumSettings.groupSize, QuorumSettings.deliveryLimit],
+        ["x-message-ttl"],
+    ].flatMap { $0 }
+
+    /// Throws for a new queue that RabbitMQ refuses, and for a stream.
+    static func check(_ definition: QueueDefinition, queue: String, virtualHost: String) throws(ProtocolException) {
+        let reader = ArgumentReader(definition.arguments, queue: queue, virtualHost: virtualHost)
+        _ = try DeadLetterTarget(definition.arguments, queue: queue, virtualHost: virtualHost)
+        try checkType(reader)
+        _ = try QueueLimits(definition.arguments, queue: queue, virtualHost: virtualHost)
+        for name in inMemory { _ = try reader.count(name) }
+        if let highest = try reader.count(maxPriority), highest > UInt8.max {
+            throw reader.invalid(maxPriority, "{max_value_exceeded,\(highest)}")
         }
-        for name in notImplemented where arguments[name] != nil {
-            throw .notImplemented("queue argument '\(name)' is not implemented yet")
+        if let name = try reader.text(mode), name != "default", name != "lazy" {
+            throw reader.invalid(mode, "\"unsupported queue mode '\(name)'\"")
         }
-        _ = try QueueLimits(arguments, queue: queue, virtualHost: virtualHost)
+        if let number = try reader.count(version), number != 1, number != 2 {
+            throw reader.invalid(version, "\"unsupported queue version '\(number)'\"")
+        }
+        _ = try reader.boolean(singleActiveConsumer)
+        let isQuorum = definition.isQuorum
+        if isQuorum { try QuorumSettings.check(reader) }
+        try reader.refuse((isQuorum ? ofClassicQueues : ofQuorumQueues) + ofStreams, isQuorum: isQuorum)
+        if isQuorum { try QuorumSettings.check(definition, queue: queue, virtualHost: virtualHost) }
     }
 
-    private static func kind(
-        _ arguments: FieldTable, queue: String, virtualHost: String
-    ) throws(ProtocolException) -> String {
-        guard let type = arguments[type] else { return "classic" }
-        guard let kind = type.text else {
-            throw ProtocolException(
-                .preconditionFailed, "invalid arg '\(Self.type)' for queue: it must be a string")
+    private static func checkType(_ reader: ArgumentReader) throws(ProtocolException) {
+        switch try reader.text(type) {
+        case nil, "classic", QuorumSettings.type: break
+        case "stream":
+            throw .notImplemented(
+                "queue type 'stream' is not implemented: Warren has no streams. Use a quorum queue, or RabbitMQ")
+        case let other?: throw reader.invalid(type, "\"unsupported queue type '\(other)'\"")
         }
-        guard ["classic", QuorumSettings.type].contains(kind) else {
-            if kind == "stream" { throw .notImplemented("queue type 'stream' is not implemented") }
-            throw ProtocolException(
-                .preconditionFailed,
-                "invalid arg '\(Self.type)' for queue '\(queue)' in vhost '\(virtualHost)': \"unsupported queue type "
-                    + "'\(kind)'\"")
-        }
-        return kind
+    }
+}
+
+/// The optional arguments of `basic.consume`.
+enum ConsumerArguments {
+    static let priority = "x-priority"
+    static let cancelOnFailover = "x-cancel-on-ha-failover"
+
+    /// Throws for arguments that RabbitMQ refuses.
+    static func check(_ arguments: FieldTable, of queue: Queue) throws(ProtocolException) {
+        let reader = ArgumentReader(arguments, queue: queue.name, virtualHost: queue.virtualHost.name)
+        let isQuorum = queue.quorum != nil
+        try reader.refuse(["x-stream-offset"] + (isQuorum ? [cancelOnFailover] : []), isQuorum: isQuorum)
+        _ = try reader.integer(priority)
+        _ = try reader.boolean(cancelOnFailover)
     }
 }
 

@@ -53,6 +53,8 @@ final class TransactionEnd: CommitWaiter {
     let channel: ChannelReference?
     /// The node that handed over these transactions; nil for a client's.
     private let origin: UInt32?
+    /// Whether full queues must take its messages too. A client's commit must not lose a part.
+    let mustArrive: Bool
     private let ended: ((_ isWhole: Bool) -> Void)?
     private var phase = Phase.new
 
@@ -94,17 +96,19 @@ final class TransactionEnd: CommitWaiter {
     convenience init(
         _ transaction: Transaction, isCommit: Bool, of channel: ChannelReference, from origin: UInt32? = nil
     ) {
-        self.init(transaction, isCommit, channel, origin, ended: nil)
+        self.init(transaction, isCommit, channel, origin, mustArrive: true, ended: nil)
     }
 
     /// A commit of the node itself. `ended` is called once every part is durable, or may be lost.
-    convenience init(committing transaction: Transaction, ended: @escaping (_ isWhole: Bool) -> Void) {
-        self.init(transaction, true, nil, nil, ended: ended)
+    convenience init(
+        committing transaction: Transaction, mustArrive: Bool = false, ended: @escaping (_ isWhole: Bool) -> Void
+    ) {
+        self.init(transaction, true, nil, nil, mustArrive: mustArrive, ended: ended)
     }
 
     private init(
         _ transaction: Transaction, _ isCommit: Bool, _ channel: ChannelReference?, _ origin: UInt32?,
-        ended: ((Bool) -> Void)?
+        mustArrive: Bool, ended: ((Bool) -> Void)?
     ) {
         publishes = transaction.publishes[...]
         settlements = transaction.settlements[...]
@@ -112,6 +116,7 @@ final class TransactionEnd: CommitWaiter {
         self.isCommit = isCommit
         self.channel = channel
         self.origin = origin
+        self.mustArrive = mustArrive
         self.ended = ended
     }
 

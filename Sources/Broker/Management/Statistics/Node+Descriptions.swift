@@ -94,7 +94,7 @@ extension Node {
         if queue.settings.isQuorum {
             describeMembersAndConsumers(of: queue, in: &info)
         } else if queue.isLocal, queue.consumers.count <= consumersMax {
-            info.consumerDetails = queue.activeConsumers.map(self.info(of:))
+            info.consumerDetails = queue.subscribed.map(self.info(of:))
         }
         return info
     }
@@ -127,10 +127,18 @@ extension Node {
         info.prefetchCount = consumer.prefetch
         info.ackRequired = !consumer.isAutomaticAck
         info.exclusive = consumer.isExclusive
-        info.active = true
-        info.activityStatus = "up"
+        info.describeActivity(isActive(consumer), of: queue)
         info.channelDetails = details(of: channel)
         return info
+    }
+
+    /// Whether a consumer gets deliveries, or waits for the single active one; nil if only other nodes know.
+    private func isActive(_ consumer: Consumer) -> Bool? {
+        let queue: Queue = consumer.queue
+        guard queue.settings.hasSingleActiveConsumer else { return true }
+        if let classic = queue.classic { return classic.rotation.single === consumer }
+        guard let single = queue.quorum?.member?.machine.succession.first else { return nil }
+        return single.node == number && single.id == consumer.subscription
     }
 
     private func details(of channel: Channel) -> ChannelDetails {
@@ -205,5 +213,15 @@ extension Node {
         info.connectionDetails = details(of: channel)
         if withConsumers { info.consumerDetails = channel.consumers.all.map(self.info(of:)) }
         return info
+    }
+}
+
+extension ConsumerInfo {
+    /// Fills in `active` and `activityStatus`, unless it is not known whether the consumer is active.
+    mutating func describeActivity(_ isActive: Bool?, of queue: Queue) {
+        active = isActive
+        activityStatus = isActive.map {
+            queue.settings.hasSingleActiveConsumer ? ($0 ? "single_active" : "waiting") : "up"
+        }
     }
 }

@@ -29,7 +29,7 @@ extension Node {
         info.state = member.leader == nil ? "minority" : "running"
         info.messagesReady = member.machine.readyCount
         info.messagesUnacknowledged = member.machine.unackedCount
-        info.messages = member.machine.readyCount + member.machine.unackedCount
+        info.messages = member.machine.readyCount + member.machine.unackedCount + member.machine.keptCount
         info.messageBytes = member.machine.readyBytes + member.machine.unackedBytes
         info.consumers = member.machine.consumerCount
         info.memory = member.machine.residentBytes
@@ -49,8 +49,7 @@ extension Node {
             details.prefetchCount = consumer.isAutomaticAck ? 0 : Int(consumer.prefetch)
             details.ackRequired = !consumer.isAutomaticAck
             details.exclusive = consumer.isExclusive
-            details.active = true
-            details.activityStatus = "up"
+            details.describeActivity(consumer.isActive, of: queue)
             return details
         }
     }

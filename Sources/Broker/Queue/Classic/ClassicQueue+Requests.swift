@@ -72,7 +72,7 @@ extension ClassicQueue {
         _ consume: BasicConsume, prefetch: Int, from origin: Origin
     ) throws(ProtocolException) -> Answer {
         guard case .channel(let reference) = origin, let channel = node.channel(reference) else { return .done }
-        if queue.hasExclusiveConsumer || (consume.exclusive && !queue.consumers.isEmpty) {
+        if queue.hasExclusiveConsumer || consume.exclusive && (rotation.isSingle || !queue.consumers.isEmpty) {
             throw node.exclusiveUse(queue)
         }
         return .consuming(Consumer(consume, channel: channel, queue: queue, prefetch: prefetch), queue)

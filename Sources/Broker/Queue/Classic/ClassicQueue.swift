@@ -28,7 +28,7 @@ final class ClassicQueue {
     /// Whether that sequence is still to be journaled.
     @exclusivity(unchecked) var isDeliveryNoted = false
 
-    @exclusivity(unchecked) var rotation = ConsumerRotation()
+    @exclusivity(unchecked) var rotation: ConsumerRotation
     /// In the node's list of queues that have something to deliver.
     @exclusivity(unchecked) var isScheduled = false
     /// In the node's list of queues that are over their length.
@@ -59,6 +59,7 @@ final class ClassicQueue {
         self.queue = queue
         node = queue.node
         lastUsed = queue.node.now
+        rotation = ConsumerRotation(isSingle: queue.settings.hasSingleActiveConsumer)
     }
 
     var limits: QueueLimits { queue.limits }
@@ -96,11 +97,11 @@ final class ClassicQueue {
 
     // MARK: Limits
 
-    /// Whether a message of so many bytes is refused: no consumer waits for it, and with it the queue would be over
+    /// Whether messages with so many bytes are refused: no consumer waits for them, and with them the queue would be over
     /// its limit (RabbitMQ, "Queue Length Limit": reject-publish).
-    func refuses(bodyBytes: Int) -> Bool {
+    func refuses(_ count: Int = 1, bodyBytes: Int) -> Bool {
         limits.rejectsPublishes && rotation.activeCount == 0
-            && limits.isOver(count: readyCount + 1, bytes: readyBytes &+ bodyBytes)
+            && limits.isOver(count: readyCount + count, bytes: readyBytes &+ bodyBytes)
     }
 
     /// Whether the oldest messages must go. A queue that refuses publishes keeps them, also when commits and requeued
@@ -219,6 +220,14 @@ final class ClassicQueue {
         if rotation.add(consumer), !isScheduled { schedule() }
     }
 
+    /// A consumer has left the queue. If it was the single active one, the oldest with the highest priority follows it.
+    func removed(_ consumer: Consumer) {
+        touch()
+        guard rotation.removed(consumer), let next = queue.subscribed.min(by: { $0.priority > $1.priority })
+        else { return }
+        resume(next)
+    }
+
     /// Asks the node to call `deliver` in the next tick, if there are messages and consumers.
     @inline(never)
     func schedule() {
@@ -256,7 +265,7 @@ final class ClassicQueue {
             channel.deliver(entry, from: queue, to: consumer)
             delivered += 1
         }
-        if delivered > 0 { consumer.wasServed = true }
+        if delivered > 0 { (consumer.wasServed, consumer.lastTag) = (true, channel.lastDeliveryTag) }
         if consumer.isAutomaticAck {
             queue.counters.deliverNoAck &+= UInt64(delivered)
         } else {

@@ -1,21 +1,31 @@
 internal import DequeModule
 
-/// The consumers of a classic queue that may take a delivery, in round-robin order.
+/// The consumers of a classic queue that may take a delivery, by priority, and equal ones in round-robin order.
 struct ConsumerRotation {
     private var consumers = Deque<Consumer>()
     /// Cancelled consumers among them. Each leaves at its next turn, or earlier if there are many.
     private var cancelledCount = 0
+
+    /// Whether only one consumer at a time gets deliveries, and which.
+    let isSingle: Bool
+    private(set) var single: Consumer?
+
+    init(isSingle: Bool) { self.isSingle = isSingle }
 
     /// Number of consumers, cancelled ones included.
     var count: Int { consumers.count }
     @inline(__always)
     var activeCount: Int { consumers.count - cancelledCount }
 
-    /// Adds a consumer at the end. Returns false if it is there already, or cancelled.
+    /// Adds a consumer. Returns false if it is there already, is cancelled, or must wait for the single active one.
     mutating func add(_ consumer: Consumer) -> Bool {
         guard !consumer.isInRotation, !consumer.isCancelled else { return false }
+        if isSingle {
+            guard single == nil || single === consumer else { return false }
+            single = consumer
+        }
         consumer.isInRotation = true
-        consumers.append(consumer)
+        consumers.enter(consumer)
         return true
     }
 
@@ -38,7 +48,7 @@ struct ConsumerRotation {
 
     /// Ends the first consumer's turn.
     @inline(__always)
-    mutating func advance() { if consumers.count > 1 { consumers.append(consumers.removeFirst()) } }
+    mutating func advance() { if consumers.count > 1 { consumers.enter(consumers.removeFirst()) } }
 
     /// A consumer has just been cancelled.
     mutating func cancelled(_ consumer: Consumer) {
@@ -49,8 +59,15 @@ struct ConsumerRotation {
         cancelledCount = 0
     }
 
+    /// A cancelled consumer has left its queue. Returns whether it was the single active one.
+    mutating func removed(_ consumer: Consumer) -> Bool {
+        guard single === consumer else { return false }
+        single = nil
+        return true
+    }
+
     mutating func removeAll() {
         for consumer in consumers { consumer.isInRotation = false }
-        self = ConsumerRotation()
+        self = ConsumerRotation(isSingle: isSingle)
     }
 }

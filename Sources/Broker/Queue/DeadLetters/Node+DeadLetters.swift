@@ -146,6 +146,10 @@ extension Node {
         let bytes = store.memory.bytes(of: record)
         let shape = MessageRecord.shape(of: bytes)
         guard let letter = letter(UnsafeRawPointer(bytes), shape, of: queue, to: target, reason) else { return nil }
+        guard !letter.queues.isEmpty else {
+            countUnroutable(letter)
+            return nil
+        }
         let fresh = allocate(letter, bodyBytes: shape.bodyBytes)
         if shape.isChunked {
             if movingChunks {
@@ -168,18 +172,32 @@ extension Node {
         return isAwaited ? publish : nil
     }
 
-    /// Makes a dead letter of a message that a quorum queue dropped, in its log's format; nil if no queue takes it.
+    /// What becomes of a message that a quorum queue dropped.
+    enum Dropped {
+        case published(Publish)
+        /// No queue takes it.
+        case gone
+        case kept
+    }
+
+    /// Makes a dead letter of a message that a quorum queue dropped, in its log's format. `keeps` gets the queues that it
+    /// would go to, and says whether it stays where it is.
     func deadLetter(
         ofDropped message: UnsafeRawBufferPointer, by queue: Queue, to target: DeadLetterTarget,
-        _ reason: DeathReason
-    ) -> Publish? {
+        _ reason: DeathReason, keeps: ([Queue]) -> Bool
+    ) -> Dropped {
         guard let shape = MessageRecord.shape(journaled: message), !shape.isChunked, let base = message.baseAddress
-        else { return nil }
+        else { return .gone }
         let start = base - MessageRecord.memoryBytes
-        guard let letter = letter(start, shape, of: queue, to: target, reason) else { return nil }
+        guard let letter = letter(start, shape, of: queue, to: target, reason) else { return keeps([]) ? .kept : .gone }
+        guard !keeps(letter.queues) else { return .kept }
+        guard !letter.queues.isEmpty else {
+            countUnroutable(letter)
+            return .gone
+        }
         let fresh = allocate(letter, bodyBytes: shape.bodyBytes)
         store.storeBody(UnsafeRawBufferPointer(start: start + shape.bodyOffset, count: shape.bodyBytes), in: fresh)
-        return letter.publish(fresh, bodyBytes: shape.bodyBytes)
+        return .published(letter.publish(fresh, bodyBytes: shape.bodyBytes))
     }
 
     /// A message with its new key and header, and its queues.
@@ -196,7 +214,7 @@ extension Node {
         }
     }
 
-    /// Nil if no queue takes the dead letter.
+    /// Nil if the exchange does not exist, or the dead letter cannot be written.
     private func letter(
         _ record: UnsafeRawPointer, _ shape: MessageRecord.Shape, of queue: Queue, to target: DeadLetterTarget,
         _ reason: DeathReason
@@ -221,15 +239,14 @@ extension Node {
         }
         var queues = header.bytes.withUnsafeBytes { route.queues(for: $0) }
         if reason != .rejected { queues.removeAll { header.isCycle($0.name) } }
-        guard !queues.isEmpty else {
-            // Counts as unroutable.
-            let message = PublishedMessage(record: nil, bodyBytes: 0, isPersistent: false)
-            publish(Publish(message: message, route: route, queues: []), from: .deadLetter)
-            return nil
-        }
         // Each queue keeps an entry for the dead letter, and there may be very many.
         deadLetters.bytes -= queues.count * MemoryLayout<QueueEntry>.stride
         return Letter(key: key, header: header, route: route, queues: queues, isPersistent: scan.deliveryMode == 2)
+    }
+
+    private func countUnroutable(_ letter: Letter) {
+        let message = PublishedMessage(record: nil, bodyBytes: 0, isPersistent: false)
+        publish(Publish(message: message, route: letter.route, queues: []), from: .deadLetter)
     }
 
     private func allocate(_ letter: Letter, bodyBytes: Int) -> RecordPosition {

@@ -313,7 +313,8 @@ final class QuorumMember: ReplicatedMachine {
 
     var nextDeadline: UInt64? {
         guard replica.isLeader else { return nil }
-        let due = [lifetime.map { lease.deadline($0).nanoseconds }, askAgainAt].compactMap { $0 }.min()
+        let due = [lifetime.map { lease.deadline($0).nanoseconds }, askAgainAt, deadLettering.retryAt].compactMap { $0 }
+            .min()
         guard let expiry = machine.nextExpiry, tickedUpTo < expiry else { return due }
         return min(node.nanoseconds(ofWall: max(expiry, tickRetryAt)), due ?? .max)
     }

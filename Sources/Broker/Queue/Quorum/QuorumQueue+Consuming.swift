@@ -11,7 +11,14 @@ extension QuorumQueue {
         case .purgeQueue:
             ask(QuorumRequest(kind: .purge, origin: origin)) { $0.purge() }
         case .consume(_, let consume, let prefetch): return try attach(consume, prefetch, origin)
-        case .get(_, let isAutomaticAck): return get(isAutomaticAck: isAutomaticAck, origin)
+        case .get(_, let isAutomaticAck):
+            guard !queue.settings.hasSingleActiveConsumer else {
+                throw ProtocolException(
+                    .resourceLocked,
+                    "cannot obtain access to locked queue '\(queue.name)' in vhost '\(queue.virtualHost.name)'. "
+                        + "basic.get operations are not supported by quorum queues with single active consumer")
+            }
+            return get(isAutomaticAck: isAutomaticAck, origin)
         case .deleteQueue(_, let ifUnused, let ifEmpty):
             // RabbitMQ: "rabbit_quorum_queue:delete/4".
             for (flag, isSet) in [("unused", ifUnused), ("empty", ifEmpty)] where isSet {
@@ -66,7 +73,7 @@ extension QuorumQueue {
         ask(QuorumRequest(kind: .attach(subscription), origin: origin)) {
             $0.attach(
                 subscription.id, tag: consumer.tag.utf8, prefetch: UInt32(clamping: prefetch),
-                isExclusive: consumer.isExclusive, isAutomaticAck: consumer.isAutomaticAck)
+                isExclusive: consumer.isExclusive, isAutomaticAck: consumer.isAutomaticAck, priority: consumer.priority)
         }
     }
 

@@ -18,15 +18,9 @@ struct QuorumSettings {
     static let deliveryLimit = "x-delivery-limit"
     static let leaderLocator = "x-queue-leader-locator"
     static let deadLetterStrategy = "x-dead-letter-strategy"
+    static let atLeastOnce = "at-least-once"
     /// The number of members if the declaration does not say it (RabbitMQ: `quorum_cluster_size`).
     static let defaultGroupSize = 3
-
-    /// Arguments that only quorum queues have.
-    static let own = [
-        groupSize, deliveryLimit, deadLetterStrategy, "x-max-in-memory-length", "x-max-in-memory-bytes",
-    ]
-    /// Arguments that quorum queues do not have.
-    static let unsupported = ["x-max-priority", "x-queue-mode", "x-queue-master-locator"]
 
     init(_ definition: QueueDefinition, _ limits: QueueLimits, deadLetters: DeadLetterTarget?) {
         members = definition.members.isEmpty ? [1] : definition.members
@@ -42,42 +36,15 @@ struct QuorumSettings {
         arguments[groupSize]?.integer.map { Int(clamping: $0) } ?? defaultGroupSize
     }
 
-    /// Refuses the arguments that RabbitMQ refuses.
-    static func check(_ arguments: FieldTable, queue: String, virtualHost: String) throws(ProtocolException) {
-        func invalid(_ name: String, _ why: String) -> ProtocolException {
-            ProtocolException(
-                .preconditionFailed, "invalid arg '\(name)' for queue '\(queue)' in vhost '\(virtualHost)': \(why)")
+    /// Refuses invalid values of the arguments that only quorum queues have.
+    static func check(_ reader: ArgumentReader) throws(ProtocolException) {
+        if try reader.count(groupSize) == 0 { throw reader.invalid(groupSize, "{value_zero,0}") }
+        if let locator = reader.arguments[leaderLocator], !["client-local", "balanced"].contains(locator.text ?? "") {
+            throw reader.invalid(leaderLocator, "invalid_queue_locator_arg")
         }
-        if let size = arguments[groupSize] {
-            guard let size = size.integer else {
-                throw invalid(groupSize, "\"expected integer, got \(size.erlangType)\"")
-            }
-            if size == 0 { throw invalid(groupSize, "{value_zero,0}") }
-            if size < 0 { throw invalid(groupSize, "{value_negative,\(size)}") }
+        if let strategy = try reader.text(deadLetterStrategy), strategy != "at-most-once", strategy != atLeastOnce {
+            throw reader.invalid(deadLetterStrategy, "invalid_dlx_strategy")
         }
-        if let locator = arguments[leaderLocator], !["client-local", "balanced"].contains(locator.text ?? "") {
-            throw invalid(leaderLocator, "invalid_queue_locator_arg")
-        }
-        if let strategy = arguments[deadLetterStrategy] {
-            guard case .bytes = strategy else {
-                throw invalid(deadLetterStrategy, "{unacceptable_type,\(strategy.erlangType)}")
-            }
-            switch strategy.text {
-            case "at-most-once": break
-            case "at-least-once":
-                throw .notImplemented("\(deadLetterStrategy) 'at-least-once' is not implemented yet")
-            default: throw invalid(deadLetterStrategy, "invalid_dlx_strategy")
-            }
-        }
-        for name in unsupported where arguments[name] != nil {
-            throw wrongType(name, queue, virtualHost, "rabbit_quorum_queue")
-        }
-    }
-
-    /// An argument that queues of a type do not have.
-    static func wrongType(_ name: String, _ queue: String, _ host: String, _ type: String) -> ProtocolException {
-        ProtocolException(
-            .preconditionFailed, "invalid arg '\(name)' for queue '\(queue)' in vhost '\(host)' of queue type \(type)")
     }
 
     /// Refuses the properties that a quorum queue cannot have.
@@ -103,6 +70,12 @@ extension QuorumLimits {
             maxLength: limits.maxLength, maxBytes: limits.maxBytes,
             // RabbitMQ's quorum queues cannot dead-letter refused publishes. They drop their oldest messages instead.
             rejectsPublishes: limits.rejectsPublishes && !limits.deadLettersRefused, messageTTL: limits.messageTTL,
-            deliveryLimit: deliveryLimit.map { UInt32(clamping: $0) }, deadLetters: deadLetters != nil)
+            deliveryLimit: deliveryLimit.map { UInt32(clamping: $0) }, deadLetters: deadLetters != nil,
+            hasSingleActiveConsumer: definition.hasSingleActiveConsumer)
+        // Only a queue that refuses publishes can bound what it keeps (RabbitMQ, "Quorum Queues": activating
+        // at-least-once dead-lettering).
+        let strategy =
+            definition.arguments[QuorumSettings.deadLetterStrategy] ?? policy?.definition["dead-letter-strategy"]
+        keepsDeadLetters = self.deadLetters && rejectsPublishes && strategy?.text == QuorumSettings.atLeastOnce
     }
 }

@@ -164,7 +164,7 @@ final class Relays {
                 attachLater(to: queue, after: index)
                 continue
             }
-            for consumer in queue.activeConsumers where !consumer.channel.connection.isRelay {
+            for consumer in queue.subscribed where !consumer.channel.connection.isRelay {
                 relayed.attach(consumer)
             }
             queue.retryPostponed()

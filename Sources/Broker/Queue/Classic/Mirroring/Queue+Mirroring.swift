@@ -92,7 +92,7 @@ extension Queue {
         switchLeader(to: leader)
         // Consumers of other nodes' clients are cancelled, and their nodes take them to the new leader. Consumers of
         // this node's clients are taken there below.
-        for consumer in activeConsumers where consumer.channel.connection.isRelay {
+        for consumer in subscribed where consumer.channel.connection.isRelay {
             consumer.channel.queueDeleted(under: consumer)
             node.noteDirty(consumer.channel.connection)
         }
@@ -110,7 +110,7 @@ extension Queue {
         copy.reading.checkedUpTo = 0
         node.recordPromotion(of: self, wasInSync: old?.isInSync(node.number) ?? false, requeued: requeued)
         beginMirroring()
-        for consumer in activeConsumers {
+        for consumer in subscribed {
             consumer.channel.detach(consumer, exceptFrom: nil)
             resume(consumer)
         }
@@ -143,7 +143,7 @@ extension Queue {
     func keeps(_ consumer: Consumer) -> Bool {
         guard !isDeleted, mirroring?.isMirrored == true else { return false }
         // RabbitMQ, "Classic Queue Mirroring": cancellation of consumers.
-        if case .boolean(true)? = consumer.arguments["x-cancel-on-ha-failover"] { return false }
+        if case .boolean(true)? = consumer.arguments[ConsumerArguments.cancelOnFailover] { return false }
         return true
     }
 
@@ -160,7 +160,7 @@ extension Queue {
     /// Takes the consumers of this node's clients to the current leader, and the requests that wait for it.
     func reattachConsumers() {
         guard let relayed else { return }
-        for consumer in activeConsumers where !consumer.channel.connection.isRelay {
+        for consumer in subscribed where !consumer.channel.connection.isRelay {
             consumer.channel.detach(consumer, exceptFrom: relayed.home)
             if keeps(consumer) {
                 relayed.attach(consumer)

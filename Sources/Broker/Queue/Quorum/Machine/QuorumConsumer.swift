@@ -1,5 +1,5 @@
 /// A consumer of a quorum queue: a channel on some node that gets deliveries.
-final class QuorumConsumer {
+final class QuorumConsumer: Ranked {
     /// The node where its channel is, and that node's incarnation.
     let node: UInt32
     let incarnation: UInt64
@@ -10,7 +10,6 @@ final class QuorumConsumer {
     let prefetch: UInt32
     let isExclusive: Bool
     let isAutomaticAck: Bool
-    /// Stored, but without effect yet.
     let priority: Int32
     /// A pseudo-consumer: it holds the deliveries of `basic.get` and is never in the rotation.
     let isForGets: Bool

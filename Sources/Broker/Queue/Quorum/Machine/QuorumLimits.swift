@@ -13,6 +13,10 @@ struct QuorumLimits: Hashable {
     var deliveryLimit: UInt32?
     /// Whether messages that are dropped go to a dead-letter exchange.
     var deadLetters = false
+    /// Whether dead letters stay until a queue takes them. They count for the length limit meanwhile.
+    var keepsDeadLetters = false
+    /// Whether only one consumer at a time gets deliveries. It never changes.
+    var hasSingleActiveConsumer = false
 
     /// Whether the length is limited at all.
     var limitsLength: Bool { maxLength != nil || maxBytes != nil }
@@ -31,10 +35,11 @@ extension QuorumLimits {
     private static var numbers: [(flag: UInt64, path: WritableKeyPath<QuorumLimits, UInt64?>)] {
         [(1, \.lengthNumber), (2, \.bytesNumber), (4, \.messageTTL), (8, \.deliveryNumber)]
     }
-    private static let rejectsFlag: UInt64 = 16
-    /// Until version 0.1 the flag was 32. That one must not count any more: messages that were dropped under it had
-    /// been dead-lettered at once.
-    private static let deadLettersFlag: UInt64 = 64
+    /// Until version 0.1 `deadLetters` had the flag 32. That one must not count any more: messages that were dropped
+    /// under it had been dead-lettered at once.
+    private static var switches: [(flag: UInt64, path: WritableKeyPath<QuorumLimits, Bool>)] {
+        [(16, \.rejectsPublishes), (64, \.deadLetters), (128, \.hasSingleActiveConsumer), (256, \.keepsDeadLetters)]
+    }
 
     private var lengthNumber: UInt64? {
         get { maxLength.map { UInt64($0) } }
@@ -53,7 +58,8 @@ extension QuorumLimits {
 
     /// Encodes the limits for batches and snapshots, little-endian.
     func append(to bytes: inout [UInt8]) {
-        var flags: UInt64 = (rejectsPublishes ? Self.rejectsFlag : 0) | (deadLetters ? Self.deadLettersFlag : 0)
+        var flags: UInt64 = 0
+        for (flag, path) in Self.switches where self[keyPath: path] { flags |= flag }
         for (flag, path) in Self.numbers where self[keyPath: path] != nil { flags |= flag }
         bytes.appendNumber(flags)
         for (_, path) in Self.numbers { bytes.appendNumber(self[keyPath: path] ?? 0) }
@@ -61,12 +67,11 @@ extension QuorumLimits {
 
     /// Nil if the bytes are malformed.
     init?(_ bytes: UnsafeRawBufferPointer) {
-        guard bytes.count == Self.byteCount, let flags = bytes.number(at: 0), flags < 128 else { return nil }
+        guard bytes.count == Self.byteCount, let flags = bytes.number(at: 0), flags < 512 else { return nil }
         for (place, (flag, path)) in Self.numbers.enumerated() where flags & flag != 0 {
             self[keyPath: path] = bytes.number(at: 8 * (place + 1))
         }
-        rejectsPublishes = flags & Self.rejectsFlag != 0
-        deadLetters = flags & Self.deadLettersFlag != 0
+        for (flag, path) in Self.switches { self[keyPath: path] = flags & flag != 0 }
     }
 }
 

@@ -159,9 +159,7 @@ extension QuorumMachine {
         slot: UInt32, effects: inout QuorumEffects
     ) {
         let bodyBytes = command.bodyBytes(bytes)
-        if limits.rejectsPublishes, rotation.count == cancelledInRotation,
-            limits.isOver(count: readyCount + 1, bytes: readyBytes &+ Int(bodyBytes))
-        {
+        if refuses(1, bodyBytes: Int(bodyBytes)) {
             totals.refused &+= 1
             return origin.store(QuorumOrigin.Stored(number: number, kind: nil, value: 0, second: 0))
         }
@@ -194,9 +192,10 @@ extension QuorumMachine {
         return isBeyond ? QuorumEntry.never : expiry
     }
 
-    /// Drops all ready messages and returns how many they were.
+    /// Drops all ready messages and kept dead letters, and returns how many they were.
     private mutating func purge() -> Int {
-        let count = readyCount
+        let count = readyCount + keptCount
+        deadLettersTaken(upTo: deadLettersTaken + UInt64(keptCount))
         while let entry = removeHead() { release(entry) }
         return count
     }

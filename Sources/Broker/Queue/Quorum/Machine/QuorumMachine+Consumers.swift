@@ -27,7 +27,7 @@ extension QuorumMachine {
             if !consumer.hasCredit {
                 leaveRotation(consumer)
             } else if rotation.count > 1 {
-                rotation.append(rotation.removeFirst())
+                rotation.enter(rotation.removeFirst())
             }
         }
     }
@@ -149,6 +149,7 @@ extension QuorumMachine {
                 littleEndian: bytes.loadUnaligned(fromByteOffset: command.offset + 8, as: Int32.self)))
         origin.add(consumer)
         consumerCount += 1
+        if limits.hasSingleActiveConsumer { succession.append(consumer) }
         if isExclusive { exclusiveCount += 1 }
         answer(number, of: origin, .attached, effects: &effects)
         enterRotation(consumer)
@@ -156,9 +157,15 @@ extension QuorumMachine {
 
     @inline(__always)
     mutating func enterRotation(_ consumer: QuorumConsumer) {
-        guard !consumer.isInRotation, consumer.isListed, consumer.hasCredit else { return }
+        guard !consumer.isInRotation, isActive(consumer), consumer.hasCredit else { return }
         consumer.isInRotation = true
-        rotation.append(consumer)
+        rotation.enter(consumer)
+    }
+
+    /// Whether a consumer gets deliveries: it is not cancelled, and does not wait for the single active one.
+    @inline(__always)
+    func isActive(_ consumer: QuorumConsumer) -> Bool {
+        consumer.isListed && (!limits.hasSingleActiveConsumer || succession.first === consumer)
     }
 
     /// A consumer takes no more deliveries.
@@ -167,6 +174,10 @@ extension QuorumMachine {
         consumer.isCancelled = true
         consumerCount -= 1
         if consumer.isExclusive { exclusiveCount -= 1 }
+        if let place = succession.firstIndex(where: { $0 === consumer }) {
+            succession.remove(at: place)
+            if let next = succession.first { enterRotation(next) }
+        }
         guard consumer.isInRotation else { return }
         // The consumer leaves the rotation at its next turn, or together with the others when many are cancelled.
         cancelledInRotation += 1

@@ -9,6 +9,7 @@ extension QuorumMachine {
         let isExclusive: Bool
         let isAutomaticAck: Bool
         let unacked: Int
+        var isActive = true
     }
 
     /// Consumers that are not cancelled, at most `limit`, by node and then as they came.
@@ -23,7 +24,7 @@ extension QuorumMachine {
                         node: consumer.node, incarnation: consumer.incarnation, id: consumer.id,
                         tag: String(decoding: consumer.tag, as: UTF8.self), prefetch: consumer.prefetch,
                         isExclusive: consumer.isExclusive, isAutomaticAck: consumer.isAutomaticAck,
-                        unacked: consumer.held.count))
+                        unacked: consumer.held.count, isActive: isActive(consumer)))
             }
         }
         return listed

@@ -29,14 +29,17 @@ struct QuorumMachine: ~Copyable {
     var batches = QuorumBatchTable()
     /// Nodes that have sent commands, by ascending number.
     var origins: ContiguousArray<QuorumOrigin> = []
-    /// Consumers with credit, in round-robin order, and how many of them have been cancelled since.
+    /// Consumers with credit, by priority and in round-robin order, and how many of them have been cancelled since.
     var rotation: Deque<QuorumConsumer> = []
     var cancelledInRotation = 0
+    /// With a single active consumer: that one, and then the others in the order in which they came.
+    var succession: Deque<QuorumConsumer> = []
     /// The log's time in milliseconds, which never goes back.
     var now: UInt64 = 0
 
-    /// Bytes of the bodies of ready messages.
+    /// Bytes of the bodies of ready messages, and of dead letters.
     var readyBytes = 0
+    var deadLetterBytes = 0
     var unackedCount = 0
     var unackedBytes = 0
     /// Bytes of all messages, held ones included.
@@ -113,6 +116,18 @@ struct QuorumMachine: ~Copyable {
 
     var head: QuorumEntry? { returned.isEmpty ? (ready.isEmpty ? nil : ready.first) : returned.first }
 
+    /// Dead letters that count as messages of the queue; see `QuorumLimits.keepsDeadLetters`.
+    var keptCount: Int { limits.keepsDeadLetters ? deadLetters.count : 0 }
+
+    /// Whether the queue refuses so many more messages, with so many bytes of bodies.
+    @inline(__always)
+    func refuses(_ count: Int, bodyBytes: Int) -> Bool {
+        // A waiting consumer takes a message at once, but may make another dead letter of it.
+        guard limits.rejectsPublishes, rotation.count == cancelledInRotation || keptCount > 0 else { return false }
+        let keptBytes = limits.keepsDeadLetters ? deadLetterBytes : 0
+        return limits.isOver(count: readyCount + keptCount + count, bytes: readyBytes &+ keptBytes &+ bodyBytes)
+    }
+
     /// Takes the next message in order.
     @inline(__always)
     mutating func removeHead() -> QuorumEntry? {
@@ -142,11 +157,13 @@ struct QuorumMachine: ~Copyable {
         totals.dropped &+= 1
         guard limits.deadLetters else { return release(entry) }
         deadLetters.append(entry.dropped(reason))
+        deadLetterBytes &+= Int(entry.bodyBytes)
     }
 
     /// Dead letters up to a number have arrived where they go.
     mutating func deadLettersTaken(upTo number: UInt64) {
         while deadLettersTaken < number, !deadLetters.isEmpty {
+            deadLetterBytes &-= Int(deadLetters.first.bodyBytes)
             release(deadLetters.first)
             deadLetters.removeFirst()
             deadLettersTaken += 1

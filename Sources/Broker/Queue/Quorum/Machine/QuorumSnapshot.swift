@@ -12,6 +12,7 @@ internal import DequeModule
 ///   tag, number of held deliveries 8, and of each its sequence 8 and the message.
 /// - Transactions: their number 4. Of each: incarnation 8, then the fields of a consumer.
 /// - The rotation: number of consumers 4. Of each: node 4, id 8.
+/// - With a single active consumer: the succession, in the same way.
 /// - The number of the last dead letter that has arrived 8. How many messages came back, how many others are ready, and
 ///   how many are dead letters, 8 each; then these messages.
 ///
@@ -58,13 +59,19 @@ extension QuorumMachine {
         for field in QuorumTotals.fields { bytes.appendNumber(totals[keyPath: field]) }
         bytes.appendNumber(UInt32(origins.count))
         for origin in origins { append(origin, to: &bytes, &holders) }
-        bytes.appendNumber(UInt32(rotation.count - cancelledInRotation))
-        for consumer in rotation where !consumer.isCancelled {
+        appendNames(of: rotation.filter { !$0.isCancelled }, to: &bytes)
+        if limits.hasSingleActiveConsumer { appendNames(of: succession, to: &bytes) }
+        bytes.appendNumber(deadLettersTaken)
+        for count in [returned.count, ready.count, deadLetters.count] { bytes.appendNumber(UInt64(count)) }
+    }
+
+    private func appendNames(of consumers: some Collection<QuorumConsumer>, to bytes: inout [UInt8]) {
+        bytes.appendNumber(UInt32(consumers.count))
+        // order-free: a deque
+        for consumer in consumers {
             bytes.appendNumber(consumer.node)
             bytes.appendNumber(consumer.id)
         }
-        bytes.appendNumber(deadLettersTaken)
-        for count in [returned.count, ready.count, deadLetters.count] { bytes.appendNumber(UInt64(count)) }
     }
 
     private func append(

@@ -106,23 +106,33 @@ extension QuorumMachine {
     }
 
     private mutating func readRotation(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) {
+        rotation = try readNames(&reader)
+        if limits.hasSingleActiveConsumer {
+            succession = try readNames(&reader)
+            guard succession.count == consumerCount else { throw reader.error("a consumer left out of the succession") }
+        }
+        for consumer in rotation { consumer.isInRotation = true }
+        for origin in origins {
+            // order-free: an array
+            for consumer in origin.consumers where consumer.isInRotation != (isActive(consumer) && consumer.hasCredit) {
+                throw reader.error("a rotation of others than the consumers with credit")
+            }
+        }
+    }
+
+    /// Reads a list of consumers that are not cancelled, each named once.
+    private func readNames(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) -> Deque<QuorumConsumer> {
+        var named = Deque<QuorumConsumer>()
+        var seen: Set<ObjectIdentifier> = []
         for _ in 0..<(try reader.number(UInt32.self)) {
             let node: UInt32 = try reader.number()
             let id: UInt64 = try reader.number()
-            guard let consumer = origin(node)?.consumer(id), consumer.isListed, consumer.hasCredit,
-                !consumer.isInRotation
-            else {
-                throw reader.error("a rotation of others than its consumers")
-            }
-            consumer.isInRotation = true
-            rotation.append(consumer)
+            guard let consumer = origin(node)?.consumer(id), consumer.isListed,
+                seen.insert(ObjectIdentifier(consumer)).inserted
+            else { throw reader.error("a list of others than its consumers") }
+            named.append(consumer)
         }
-        for origin in origins {
-            // order-free: an array
-            for consumer in origin.consumers where consumer.isListed && consumer.hasCredit && !consumer.isInRotation {
-                throw reader.error("a consumer left out of the rotation")
-            }
-        }
+        return named
     }
 
     private mutating func readReady(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) -> QuorumEntry {
@@ -136,6 +146,7 @@ extension QuorumMachine {
         let entry = try readEntry(&reader)
         guard entry.dropReason != nil, entry.expiry == QuorumEntry.never else { throw reader.error("a dead letter") }
         deadLetters.append(entry)
+        deadLetterBytes += Int(entry.bodyBytes)
     }
 
     private mutating func readEntry(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) -> QuorumEntry {

@@ -1,0 +1,21 @@
+internal import DequeModule
+
+/// A consumer with a priority: it gets a message only while no consumer with a higher priority can take one (RabbitMQ,
+/// "Consumer Priorities").
+protocol Ranked {
+    var priority: Int32 { get }
+}
+
+extension Deque where Element: Ranked {
+    /// Adds a consumer behind all that have its priority or a higher one. The deque must be in that order.
+    @inline(__always)
+    mutating func enter(_ consumer: Element) {
+        guard let last, last.priority < consumer.priority else { return append(consumer) }
+        var (low, high) = (0, count - 1)
+        while low < high {
+            let middle = (low + high) / 2
+            if self[middle].priority >= consumer.priority { low = middle + 1 } else { high = middle }
+        }
+        insert(consumer, at: low)
+    }
+}
