@@ -7,8 +7,8 @@ struct PendingRequest {
     let request: Request
     let origin: Origin
     let virtualHost: VirtualHost
-    /// Set once it has had to wait in `ClassicQueue.catchUp`: for messages up to a sequence, until a deadline.
-    var wait: (sequence: UInt64, deadline: Instant)?
+    /// Set once it has had to wait in `ClassicQueue.catchUp`: for messages up to an arrival, until a deadline.
+    var wait: (arrival: UInt64, deadline: Instant)?
 }
 
 /// A topology change that waits to be applied.

@@ -39,9 +39,10 @@ extension Node {
     @inline(__always)
     func noteDelivered(_ entry: QueueEntry, of queue: Queue) {
         guard let classic = queue.stored else { return }
-        if let leader = classic.mirrorLeader { leader.delivered(upTo: entry.sequence) }
-        guard entry.survives, entry.sequence > classic.deliveredUpTo else { return }
-        classic.deliveredUpTo = entry.sequence
+        if let leader = classic.mirrorLeader { leader.delivered(upTo: entry.arrival) }
+        // A message of low priority may be delivered long after later ones. The journal may have dropped their mark.
+        guard entry.survives, entry.arrival > classic.deliveredUpTo || classic.maxPriority > 0 else { return }
+        classic.deliveredUpTo = max(classic.deliveredUpTo, entry.arrival)
         store.noteDeliveries(of: classic)
     }
 

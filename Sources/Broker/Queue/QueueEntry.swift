@@ -31,7 +31,13 @@ struct QueueEntry: BitwiseCopyable {
     /// The `expiry` of a message that does not expire.
     static let never = UInt64.max
 
-    /// The message's number in its queue, ascending; requeueing keeps it.
+    /// The bits of a sequence from here on hold the level, and those below the arrival.
+    static let levelShift: UInt64 = 54
+
+    /// Names the message in its queue, and gives its place: lower sequences are delivered first. Requeueing keeps it.
+    ///
+    /// It has two parts. The arrival counts the queue's messages as they come. The level is how far the message's
+    /// priority is below the queue's highest; in a queue without priorities it is 0, and the sequence is the arrival.
     let sequence: UInt64
     /// The record's position in memory, or its location in the journal if the entry is cold.
     private let place: UInt64
@@ -73,6 +79,12 @@ struct QueueEntry: BitwiseCopyable {
         self.flags = flags
         self.detail = detail
     }
+
+    /// Tells which of two messages has come first; see `sequence`.
+    @inline(__always)
+    var arrival: UInt64 { Self.arrival(of: sequence) }
+    @inline(__always)
+    static func arrival(of sequence: UInt64) -> UInt64 { sequence & (1 << levelShift - 1) }
 
     /// For a message of a classic queue on this node: when it expires, in nanoseconds on the node's clock, or `never`.
     @inline(__always)

@@ -56,6 +56,13 @@ extension MessageStore {
         }
     }
 
+    /// The payload of a message's content header. Valid until the record is released or moved.
+    func header(of record: RecordPosition) -> UnsafeRawBufferPointer {
+        let bytes = memory.bytes(of: record)
+        let shape = MessageRecord.shape(of: bytes)
+        return UnsafeRawBufferPointer(start: bytes + shape.headerOffset, count: shape.headerBytes)
+    }
+
     /// Calls `body` with a message in one piece, in the format of the journal; nil if a part of a large body is not in
     /// memory.
     @inline(__always)

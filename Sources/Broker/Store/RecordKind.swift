@@ -24,7 +24,7 @@ enum RecordKind: UInt8 {
     case topology = 7
     /// A part of a large body: the body's id 8, which part 8, then its bytes. It counts once a publish names the body.
     case chunk = 8
-    /// For each queue its id 8 and a sequence 8: all messages up to it have been delivered at least once. Later
+    /// For each queue its id 8 and an arrival 8: the messages up to it may have been delivered. Later
     /// publishes are not affected, so the record may be removed with those before it.
     case delivered = 9
     /// As `publish`, for a message that was journaled only to free memory. It is ignored after a restart.

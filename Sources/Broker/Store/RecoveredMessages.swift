@@ -1,12 +1,12 @@
 /// The messages of one queue while a journal is read: those that were found and have not ended.
 ///
-/// Records mostly come in the order of the sequences, and messages mostly end in that order. So entries lie in a ring,
+/// Records mostly come in the order of the arrivals, and messages mostly end in that order. So entries lie in a ring,
 /// and the next message to end is looked for behind the last one first.
 final class RecoveredMessages {
     /// Bit in the flags of an entry that has ended.
     private static let ended: UInt32 = 128
 
-    /// By ascending sequence.
+    /// By ascending arrival.
     private var entries = EntryRing<QueueEntry>()
     private var hint = 0
     /// Entries whose records came out of order.
@@ -15,32 +15,31 @@ final class RecoveredMessages {
     private var endedBefore: Set<UInt64> = []
     /// Ranges that were purged: a record that comes later with such a sequence is ignored.
     private var endedRanges: [ClosedRange<UInt64>] = []
-    /// The highest sequence in a purged range. A later purge may end lower ones: of messages that were requeued.
+    /// The highest arrival in a purged range. A later purge may end lower ones: of messages that were requeued.
     private var endedUpTo: UInt64 = 0
-    private(set) var lastSequence: UInt64 = 0
-    /// All messages up to here have been delivered.
+    private(set) var lastArrival: UInt64 = 0
+    /// The messages up to this arrival may have been delivered.
     private(set) var deliveredUpTo: UInt64 = 0
 
     /// Whether a record is the first one of its message, and the message has not ended.
     func expects(_ sequence: UInt64) -> Bool {
-        lastSequence = max(lastSequence, sequence)
+        lastArrival = max(lastArrival, QueueEntry.arrival(of: sequence))
         return place(of: sequence) == nil && others[sequence] == nil && !endedBefore.contains(sequence)
             && !isInEndedRange(sequence)
     }
 
-    /// Notes that all messages up to a sequence have been delivered.
-    func delivered(upTo sequence: UInt64) {
-        deliveredUpTo = max(deliveredUpTo, sequence)
-        lastSequence = max(lastSequence, sequence)
+    func delivered(upTo arrival: UInt64) {
+        deliveredUpTo = max(deliveredUpTo, arrival)
+        lastArrival = max(lastArrival, QueueEntry.arrival(of: arrival))
     }
 
     private func isInEndedRange(_ sequence: UInt64) -> Bool {
-        guard sequence <= endedUpTo else { return false }
+        guard QueueEntry.arrival(of: sequence) <= endedUpTo else { return false }
         return endedRanges.contains { $0.contains(sequence) }
     }
 
     func add(_ entry: QueueEntry) {
-        if !entries.isEmpty, entries[entries.count - 1].sequence >= entry.sequence {
+        if !entries.isEmpty, entries[entries.count - 1].arrival >= entry.arrival {
             others[entry.sequence] = entry
         } else {
             entries.append(entry)
@@ -49,7 +48,7 @@ final class RecoveredMessages {
 
     /// Ends a message; returns its entry if it was there.
     func end(_ sequence: UInt64) -> QueueEntry? {
-        lastSequence = max(lastSequence, sequence)
+        lastArrival = max(lastArrival, QueueEntry.arrival(of: sequence))
         if let place = place(of: sequence) {
             hint = place + 1
             let entry = entries[place]
@@ -67,26 +66,28 @@ final class RecoveredMessages {
 
     /// Ends all messages of a range; returns the entries that were there.
     func end(_ range: ClosedRange<UInt64>) -> [QueueEntry] {
-        lastSequence = max(lastSequence, range.upperBound)
+        let last = QueueEntry.arrival(of: range.upperBound)
+        lastArrival = max(lastArrival, last)
         endedRanges.append(range)
-        endedUpTo = max(endedUpTo, range.upperBound)
+        endedUpTo = max(endedUpTo, last)
         var sequences = others.keys.filter(range.contains)  // order-free: sorted below
         var place = firstPlace(from: range.lowerBound)
-        while place < entries.count, entries[place].sequence <= range.upperBound {
-            if entries[place].flags & Self.ended == 0 { sequences.append(entries[place].sequence) }
+        while place < entries.count, entries[place].arrival <= last {
+            let entry = entries[place]
+            if entry.flags & Self.ended == 0, range.contains(entry.sequence) { sequences.append(entry.sequence) }
             place += 1
         }
         return sequences.sorted().compactMap { end($0) }
     }
 
-    /// Takes out the messages that have not ended, by ascending sequence.
+    /// Takes out the messages that have not ended, by ascending arrival.
     func takeRemaining(_ take: (QueueEntry) -> Void) {
-        var late = others.values.sorted { $0.sequence < $1.sequence }[...]
+        var late = others.values.sorted { ($0.arrival, $0.sequence) < ($1.arrival, $1.sequence) }[...]
         others = [:]
         while !entries.isEmpty {
             let entry = entries.first
             entries.removeFirst()
-            while let other = late.first, other.sequence < entry.sequence {
+            while let other = late.first, other.arrival < entry.arrival {
                 late.removeFirst()
                 take(other)
             }
@@ -101,6 +102,8 @@ final class RecoveredMessages {
         return place < entries.count && entries[place].sequence == sequence ? place : nil
     }
 
-    /// The first place with this sequence or a higher one.
-    private func firstPlace(from sequence: UInt64) -> Int { entries.firstPlace(from: sequence) { $0.sequence } }
+    /// The first place with this sequence's arrival or a later one.
+    private func firstPlace(from sequence: UInt64) -> Int {
+        entries.firstPlace(from: QueueEntry.arrival(of: sequence)) { $0.arrival }
+    }
 }

@@ -342,11 +342,11 @@ extension MessageStore {
                 return forget(entry)
             }
             var entry = entry
-            if entry.sequence <= messages.deliveredUpTo { entry.flags |= QueueEntry.redelivered }
+            if entry.arrival <= messages.deliveredUpTo { entry.flags |= QueueEntry.redelivered }
             if isCopy { stored.restoreCopy(entry) } else { stored.restore(entry) }
             restored += 1
         }
-        stored?.restored(lastSequence: messages.lastSequence, deliveredUpTo: messages.deliveredUpTo)
+        stored?.restored(lastArrival: messages.lastArrival, deliveredUpTo: messages.deliveredUpTo)
         return (restored, discarded, unreadable)
     }
 

@@ -409,7 +409,7 @@ final class TransactionEnd: CommitWaiter {
     /// The commit is about to put a message into a queue.
     func isAboutToFill(_ queue: Queue, bodyBytes: Int) {
         guard let number, let classic = queue.classic,
-            classic.openCommits.add(classic.lastSequence + 1, bodyBytes: bodyBytes, of: number)
+            classic.openCommits.add(classic.lastArrival + 1, bodyBytes: bodyBytes, of: number)
         else { return }
         filled.append(queue)
     }

@@ -6,10 +6,12 @@ struct ReadAhead {
     var checkedUpTo: UInt64 = 0
     /// Most messages to read back in the next run.
     var runLength = Limits.fetchedFirst
+    /// Messages to take from `sorted` before the next check.
+    var untilCheck = 0
     var isUnderWay = false
 }
 
-/// How far a classic queue has moved its messages out of memory.
+/// How far a classic queue has moved the messages of one level out of memory.
 struct CoolingProgress {
     /// Messages up to this sequence are in the journal, if they can be.
     var spilledUpTo: UInt64 = 0
@@ -43,9 +45,11 @@ extension ClassicQueue {
             return firstEntry?.isCold == false
         }
         // Less than half of the next run is left in memory: read ahead.
-        if !reading.isUnderWay, reading.checkedUpTo < head.sequence + UInt64(reading.runLength / 2) {
-            fetch(from: max(head.sequence, reading.checkedUpTo + 1))
-        }
+        reading.untilCheck -= 1
+        let isDue =
+            sorted.isEmpty
+            ? reading.checkedUpTo < head.sequence + UInt64(reading.runLength / 2) : reading.untilCheck < 0
+        if isDue, !reading.isUnderWay { fetch(from: max(head.sequence, reading.checkedUpTo + 1)) }
         return true
     }
 
@@ -67,6 +71,8 @@ extension ClassicQueue {
             while place < end, take(ready[place]) { place += 1 }
             if place > 0 { reading.checkedUpTo = max(reading.checkedUpTo, ready[place - 1].sequence) }
         }
+        // Large messages make a run short.
+        reading.untilCheck = (bytes < Limits.fetchedBytes ? reading.runLength : entries.count) / 2
         guard !entries.isEmpty else { return }
         reading.runLength = min(reading.runLength * 2, Limits.fetchedMost)
         reading.isUnderWay = true
@@ -145,29 +151,38 @@ extension ClassicQueue {
     /// Frees the memory of messages that are on disk, except for `keptBytes` at the head. Looks at `budget` messages at
     /// most. Returns whether there may be more.
     func cool(keeping keptBytes: Int, budget: inout Int) -> Bool {
-        let hasLate = cooling.lateBytes > keptBytes
-        guard !queue.isDeleted, readyCount > 0, hasLate || cooling.doneAt != lastSequence else { return false }
+        guard !queue.isDeleted, readyCount > 0 else { return false }
+        // Each level has a head, which may be the queue's head soon.
+        return levels.contains { cool($0, keeping: keptBytes / levels.count, &budget) }
+    }
+
+    private func cool(_ level: Int, keeping keptBytes: Int, _ budget: inout Int) -> Bool {
+        let hasLate = cooling[level].lateBytes > keptBytes
+        guard hasLate || cooling[level].doneAt != lastSequence else { return false }
         var count = 0
         var bytes = 0
-        var kept: UInt64 = 0
+        var kept = sequence(ofArrival: 0, in: level)
         func keeps(_ entry: QueueEntry) -> Bool {
-            guard count < Limits.keptWarm, bytes < keptBytes else { return false }
+            guard count < Limits.keptWarm / levels.count, bytes < keptBytes, self.level(of: entry) == level else {
+                return false
+            }
             count += 1
             bytes += Int(entry.bodyBytes) + MessageRecord.memoryBytes + Limits.fetchedOverhead
             kept = entry.sequence
             return true
         }
-        if sorted.visit(limit: .max, keeps) {
+        if sorted.visit(after: kept, keeps) {
             var place = 0
             while place < ready.count, keeps(ready[place]) { place += 1 }
         }
-        spill(behind: kept, &budget)
+        spill(level, behind: kept, &budget)
         // Everything that can be cooled is. There is nothing to do until a message arrives.
-        if cool(behind: kept, &budget) { cooling.doneAt = lastSequence }
+        if cool(level, behind: kept, &budget) { cooling[level].doneAt = lastSequence }
         guard budget > 0 else { return true }
         if hasLate {
             // Start again at the head. Going back as soon as they arrive would keep cooling from the newest messages.
-            cooling = CoolingProgress(readyCooledUpTo: max(cooling.readyCooledUpTo, cooling.cooledUpTo))
+            let progress = cooling[level]
+            cooling[level] = CoolingProgress(readyCooledUpTo: max(progress.readyCooledUpTo, progress.cooledUpTo))
         }
         return false
     }
@@ -175,41 +190,49 @@ extension ClassicQueue {
     /// A message has been put into `sorted`. It must be checked for cooling even if later ones already were.
     func noteLate(_ entry: QueueEntry) {
         guard !entry.isCold else { return }
-        guard entry.sequence <= max(cooling.spilledUpTo, cooling.readyCooledUpTo) else { return cooling.doneAt = nil }
-        cooling.lateBytes += Int(entry.bodyBytes) + MessageRecord.memoryBytes + Limits.fetchedOverhead
+        let level = level(of: entry)
+        guard entry.sequence <= max(cooling[level].spilledUpTo, cooling[level].readyCooledUpTo) else {
+            return cooling[level].doneAt = nil
+        }
+        cooling[level].lateBytes += Int(entry.bodyBytes) + MessageRecord.memoryBytes + Limits.fetchedOverhead
     }
 
     /// Writes messages to the journal that are not there yet, so that they can be cooled later.
-    private func spill(behind kept: UInt64, _ budget: inout Int) {
-        _ = replace(after: max(kept, cooling.spilledUpTo)) { entry in
+    private func spill(_ level: Int, behind kept: UInt64, _ budget: inout Int) {
+        _ = replace(in: level, after: max(kept, cooling[level].spilledUpTo)) { entry in
             // Let the disk catch up first.
             guard budget > 0, !node.store.isBusy,
                 let spilled = entry.isJournaled ? entry : node.store.spill(entry, of: queue)
             else { return nil }
             budget -= 1
-            cooling.spilledUpTo = entry.sequence
+            cooling[level].spilledUpTo = entry.sequence
             return spilled
         }
     }
 
     /// Returns whether no message is left to be cooled.
-    private func cool(behind kept: UInt64, _ budget: inout Int) -> Bool {
-        replace(after: max(kept, cooling.cooledUpTo)) { entry in
-            guard budget > 0, entry.sequence <= cooling.spilledUpTo,
+    private func cool(_ level: Int, behind kept: UInt64, _ budget: inout Int) -> Bool {
+        replace(in: level, after: max(kept, cooling[level].cooledUpTo)) { entry in
+            guard budget > 0, entry.sequence <= cooling[level].spilledUpTo,
                 let cooled = entry.isCold ? entry : node.store.cooling.cooled(entry)
             else { return nil }
             budget -= 1
             if cooled.isCold, !entry.isCold { coldReady += 1 }
-            cooling.cooledUpTo = entry.sequence
+            cooling[level].cooledUpTo = entry.sequence
             return cooled
         }
     }
 
-    /// Replaces ready messages behind a sequence, in their order, by what `change` returns, until that is nil. Returns
+    /// Replaces the ready messages of a level behind a sequence, in their order, by what `change` returns, until that is nil. Returns
     /// whether it never was.
-    private func replace(after sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
-        guard sorted.replace(after: sequence, change) else { return false }
-        var place = ready.firstPlace(from: max(sequence, cooling.readyCooledUpTo) + 1) { $0.sequence }
+    private func replace(in level: Int, after sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
+        var isInLevel = true
+        let isWhole = sorted.replace(after: sequence) { entry in
+            isInLevel = self.level(of: entry) == level
+            return isInLevel ? change(entry) : nil
+        }
+        guard isWhole else { return !isInLevel }
+        var place = ready.firstPlace(from: max(sequence, cooling[level].readyCooledUpTo) + 1) { $0.sequence }
         while place < ready.count {
             guard let changed = change(ready[place]) else { return false }
             ready[place] = changed

@@ -10,8 +10,8 @@ struct DeadLetterWait {
     var isReadingChunks = false
     /// Whether a request has waited in vain; see `catchUp`. Later ones do not wait, until the queue has caught up.
     var isBehind = false
-    /// What a deletion of the queue waits for: the dead letters up to a sequence, but only until a deadline.
-    var deletion: (sequence: UInt64, deadline: Instant)?
+    /// What a deletion of the queue waits for: the dead letters up to an arrival, but only until a deadline.
+    var deletion: (arrival: UInt64, deadline: Instant)?
 }
 
 /// Dead-lettering from this queue. It can have to wait: the message must be in memory, and the node must have time and
@@ -73,8 +73,8 @@ extension ClassicQueue {
     func mustWait(toCarryOut request: Request, from origin: Origin) -> Bool {
         let wait =
             deadLettering.deletion
-            ?? (sequence: lastDead, deadline: node.now.advanced(milliseconds: Limits.deletionMilliseconds))
-        guard isDeadLettering(through: wait.sequence), node.now < wait.deadline, node.store.failure == nil else {
+            ?? (arrival: lastDead, deadline: node.now.advanced(milliseconds: Limits.deletionMilliseconds))
+        guard isDeadLettering(through: wait.arrival), node.now < wait.deadline, node.store.failure == nil else {
             deadLettering.deletion = nil
             return false
         }

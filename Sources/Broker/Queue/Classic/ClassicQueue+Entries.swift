@@ -2,21 +2,20 @@ internal import Journal
 
 /// Restoring messages from the journal, and finding them by sequence.
 extension ClassicQueue {
-    /// Restores one message from the journal. Call it in the order of the sequences.
+    /// Restores one message from the journal. Call it in the order of the arrivals.
     func restore(_ entry: QueueEntry) {
-        ready.append(entry)
+        if maxPriority == 0 { ready.append(entry) } else { sorted.insert(entry) }
         readyBytes += Int(entry.bodyBytes)
         if entry.isCold { coldReady += 1 }
-        lastSequence = max(lastSequence, entry.sequence)
+        hasSeen(entry.sequence)
         // The body is only on disk: there is nothing to cool.
-        cooling.cooledUpTo = entry.sequence
-        cooling.spilledUpTo = entry.sequence
+        cooling[level(of: entry)] = CoolingProgress(spilledUpTo: entry.sequence, cooledUpTo: entry.sequence)
         if entry.expiry != QueueEntry.never { noteExpiring() }
     }
 
-    /// Finishes the restore with the highest sequences found in the journal.
-    func restored(lastSequence: UInt64, deliveredUpTo: UInt64) {
-        self.lastSequence = lastSequence
+    /// Finishes the restore with the highest arrivals found in the journal.
+    func restored(lastArrival: UInt64, deliveredUpTo: UInt64) {
+        lastSequence = lastArrival
         self.deliveredUpTo = deliveredUpTo
         noteLength()
     }
@@ -79,20 +78,21 @@ extension ClassicQueue {
         return found
     }
 
-    /// Number of ready messages up to a sequence.
-    func readyCount(through sequence: UInt64) -> Int {
-        var count = ready.firstPlace(from: sequence + 1) { $0.sequence }
-        if !ready.isEmpty, ready.first.sequence > sequence { count = 0 }
+    /// Number of ready messages up to an arrival.
+    func readyCount(through arrival: UInt64) -> Int {
+        var count = ready.firstPlace(from: arrival + 1) { $0.sequence }
+        if !ready.isEmpty, ready.first.sequence > arrival { count = 0 }
+        let last = highestSequence(ofArrival: arrival)
         _ = sorted.visit(limit: .max) { entry in
-            guard entry.sequence <= sequence else { return false }
-            count += 1
-            return true
+            if entry.arrival <= arrival { count += 1 }
+            return entry.sequence < last
         }
         return count
     }
 
     /// The sequences of all ready messages, as ranges without any other message.
     var readyRanges: [ClosedRange<UInt64>] {
+        guard maxPriority == 0 else { return readyRangesByLevel }
         var ranges = sorted.sequenceRuns
         // The messages in `sorted` have lower sequences than those in `ready`.
         if !ready.isEmpty { ranges.append(ready.first.sequence...lastSequence) }

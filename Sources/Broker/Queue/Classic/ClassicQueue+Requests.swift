@@ -20,8 +20,8 @@ extension ClassicQueue {
         case .deleteQueue, .cancel: return true
         default: break
         }
-        let wait = pending.wait ?? (lastSequence, node.now.advanced(milliseconds: Limits.catchUpMilliseconds))
-        guard mustDropHead(through: wait.sequence), !deadLettering.isBehind, node.store.failure == nil else {
+        let wait = pending.wait ?? (lastArrival, node.now.advanced(milliseconds: Limits.catchUpMilliseconds))
+        guard mustDropHead(through: wait.arrival), !deadLettering.isBehind, node.store.failure == nil else {
             return true
         }
         guard node.now < wait.deadline else {

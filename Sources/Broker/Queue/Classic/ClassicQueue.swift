@@ -10,12 +10,18 @@ final class ClassicQueue {
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
 
+    /// The highest priority that the queue tells apart; 0 without priorities.
+    let maxPriority: UInt8
+    /// With priorities: for each level the highest sequence that has been taken out of the queue.
+    private(set) var takenUpTo: [UInt64]
+
     /// Messages that were never delivered.
     @exclusivity(unchecked) var ready = EntryRing<QueueEntry>()
-    /// Requeued messages, and on a mirror the whole copy. They are delivered before `ready`.
+    /// Requeued messages; on a mirror and in a queue with priorities all messages. They are delivered before `ready`.
     @exclusivity(unchecked) var sorted = SortedEntries()
     /// Rejected messages that wait to be dead-lettered.
     @exclusivity(unchecked) var rejected = SortedEntries()
+    /// The sequence of the message that has come last.
     @exclusivity(unchecked) var lastSequence: UInt64 = 0
     /// Bytes of the bodies of ready messages.
     @exclusivity(unchecked) var readyBytes = 0
@@ -23,9 +29,9 @@ final class ClassicQueue {
     @exclusivity(unchecked) var coldReady = 0
     /// What commits that are not complete have put into the queue.
     @exclusivity(unchecked) var openCommits = OpenCommits()
-    /// Highest delivered sequence of a message that survives a restart.
+    /// Highest arrival of a delivered message that survives a restart.
     @exclusivity(unchecked) var deliveredUpTo: UInt64 = 0
-    /// Whether that sequence is still to be journaled.
+    /// Whether that arrival is still to be journaled.
     @exclusivity(unchecked) var isDeliveryNoted = false
 
     @exclusivity(unchecked) var rotation: ConsumerRotation
@@ -33,6 +39,9 @@ final class ClassicQueue {
     @exclusivity(unchecked) var isScheduled = false
     /// In the node's list of queues that are over their length.
     private(set) var isNotedOverLength = false
+    /// Whether requeued messages have made it so. A new message goes to a waiting consumer before the limit applies, but
+    /// a requeued one meets the limit first, as in RabbitMQ.
+    @exclusivity(unchecked) private var isOverLengthByRequeue = false
 
     /// Set if this node leads a mirrored queue.
     @exclusivity(unchecked) var mirrorLeader: MirrorLeader?
@@ -40,7 +49,8 @@ final class ClassicQueue {
     var mirror: Mirror?
 
     var reading = ReadAhead()
-    var cooling = CoolingProgress()
+    /// For each level.
+    var cooling: [CoolingProgress]
     var deadLettering = DeadLetterWait()
 
     /// Whether there may be messages that expire; without any, expiry costs nothing.
@@ -59,6 +69,9 @@ final class ClassicQueue {
         self.queue = queue
         node = queue.node
         lastUsed = queue.node.now
+        maxPriority = queue.settings.maxPriority
+        takenUpTo = maxPriority == 0 ? [] : Array(repeating: 0, count: Int(maxPriority) + 1)
+        cooling = Array(repeating: CoolingProgress(), count: Int(maxPriority) + 1)
         rotation = ConsumerRotation(isSingle: queue.settings.hasSingleActiveConsumer)
     }
 
@@ -66,16 +79,20 @@ final class ClassicQueue {
     /// Memory of its entries, in bytes.
     var residentBytes: Int { ready.residentBytes + sorted.residentBytes + rejected.residentBytes }
     var readyCount: Int { ready.count + sorted.count }
+    var lastArrival: UInt64 { QueueEntry.arrival(of: lastSequence) }
+
+    /// Makes sure that new messages arrive after the one with this sequence.
+    func hasSeen(_ sequence: UInt64) { lastSequence = max(lastArrival, QueueEntry.arrival(of: sequence)) }
 
     // MARK: Messages in
 
     /// Appends a message whose record already counts this queue's reference. Called by `Queue.enqueue`.
     @inline(__always)
     func append(_ record: RecordPosition, bodyBytes: UInt32, flags: UInt32, expiry: UInt64) {
-        lastSequence &+= 1
+        lastSequence = maxPriority == 0 ? lastSequence &+ 1 : nextSequence(byPriorityOf: record)
         let entry = QueueEntry(
             sequence: lastSequence, record: record, bodyBytes: bodyBytes, flags: flags, expiry: expiry)
-        ready.append(entry)
+        if maxPriority == 0 { ready.append(entry) } else { sorted.insert(entry) }
         readyBytes &+= Int(bodyBytes)
         if let mirrorLeader { mirrorLeader.enqueued(entry) }
         if expiry != QueueEntry.never { noteExpiring() }
@@ -91,6 +108,7 @@ final class ClassicQueue {
         readyBytes += Int(entry.bodyBytes)
         if entry.isCold { coldReady += 1 } else { noteLate(entry) }
         noteLength()
+        isOverLengthByRequeue = isNotedOverLength
         if entry.expiry != QueueEntry.never { noteExpiring() }
         if !isScheduled { schedule() }
     }
@@ -111,20 +129,20 @@ final class ClassicQueue {
             && limits.isOver(count: readyCount - openCommits.count, bytes: readyBytes - openCommits.bytes)
     }
 
-    /// Whether rejected messages wait to be dead-lettered, or expired and surplus ones up to a sequence.
+    /// Whether rejected messages wait to be dead-lettered, or expired and surplus ones up to an arrival.
     func isDeadLettering(through last: UInt64) -> Bool {
         guard queue.deadLetters != nil else { return false }
         guard rejected.isEmpty else { return true }
         return mustDropHead(through: last)
     }
 
-    /// Whether the first message is expired or surplus, and has at most this sequence.
+    /// Whether the first message is expired or surplus, and has at most this arrival.
     func mustDropHead(through last: UInt64) -> Bool {
-        guard let head = firstEntry, head.sequence <= last else { return false }
+        guard let head = firstEntry, head.arrival <= last else { return false }
         return isOverLength || head.expiry < node.now.nanoseconds
     }
 
-    /// The last of the expired and surplus messages at the head that wait to be dead-lettered; 0 if there are none.
+    /// The last arrival of the expired and surplus messages at the head that wait to be dead-lettered; 0 for none.
     var lastDead: UInt64 {
         guard queue.deadLetters != nil else { return 0 }
         var last: UInt64 = 0
@@ -133,7 +151,7 @@ final class ClassicQueue {
         func isDead(_ entry: QueueEntry) -> Bool {
             let isSurplus = !limits.rejectsPublishes && limits.isOver(count: count, bytes: bytes)
             guard isSurplus || entry.expiry < node.now.nanoseconds else { return false }
-            last = entry.sequence
+            last = max(last, entry.arrival)
             count -= 1
             bytes -= Int(entry.bodyBytes)
             return true
@@ -187,6 +205,7 @@ final class ClassicQueue {
         let entry: QueueEntry
         if let back = sorted.popFirst() {
             entry = back
+            if maxPriority > 0 { takenUpTo[level(of: entry)] = max(takenUpTo[level(of: entry)], entry.sequence) }
         } else if !ready.isEmpty {
             entry = ready.first
             ready.removeFirst()
@@ -246,6 +265,9 @@ final class ClassicQueue {
         defer { arrivalForConsumer = nil }
         if isHeldBack { return budget }
         var budget = budget
+        if isOverLengthByRequeue {
+            isOverLengthByRequeue = !dropHead(budget: &budget)
+        }
         if hasExpiring, !dropExpired() { return budget }
         while budget > 0, readyCount > 0, let consumer = rotation.next() {
             let delivered = deliverRun(to: consumer, limit: rotation.activeCount == 1 ? budget : 1)

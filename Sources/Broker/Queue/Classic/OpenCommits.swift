@@ -5,7 +5,7 @@
 struct OpenCommits {
     private struct Part {
         let commit: UInt64
-        /// Sequence of its first message.
+        /// Arrival of its first message.
         let first: UInt64
         var count = 0
         var bytes = 0
@@ -17,13 +17,13 @@ struct OpenCommits {
     private(set) var count = 0
     private(set) var bytes = 0
 
-    /// All messages with lower sequences are committed.
-    var firstSequence: UInt64 { parts.first?.first ?? .max }
+    /// All messages that have arrived earlier are committed.
+    var firstArrival: UInt64 { parts.first?.first ?? .max }
 
     /// Counts a message; returns whether it is the commit's first one in this queue.
-    mutating func add(_ sequence: UInt64, bodyBytes: Int, of commit: UInt64) -> Bool {
+    mutating func add(_ arrival: UInt64, bodyBytes: Int, of commit: UInt64) -> Bool {
         let known = parts.firstIndex { $0.commit == commit }
-        if known == nil { parts.append(Part(commit: commit, first: sequence)) }
+        if known == nil { parts.append(Part(commit: commit, first: arrival)) }
         let place = known ?? parts.count - 1
         parts[place].count += 1
         parts[place].bytes += bodyBytes
@@ -43,7 +43,7 @@ struct OpenCommits {
 
 extension ClassicQueue {
     /// Whether a message of this queue is certainly committed.
-    func isCommitted(_ entry: QueueEntry) -> Bool { entry.sequence < openCommits.firstSequence }
+    func isCommitted(_ entry: QueueEntry) -> Bool { entry.arrival < openCommits.firstArrival }
 
     /// A commit that has put messages in here is complete.
     func committed(_ number: UInt64) {

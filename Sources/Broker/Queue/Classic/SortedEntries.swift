@@ -154,9 +154,10 @@ struct SortedEntries: ~Copyable {
         return true
     }
 
-    /// Visits entries behind a sequence in their order until `visit` returns false.
-    func visit(after sequence: UInt64, _ visit: (QueueEntry) -> Bool) {
-        _ = replace(after: sequence) { visit($0) ? $0 : nil }
+    /// Visits entries behind a sequence in their order until `visit` returns false. Returns whether it never did.
+    @discardableResult
+    func visit(after sequence: UInt64, _ visit: (QueueEntry) -> Bool) -> Bool {
+        replace(after: sequence) { visit($0) ? $0 : nil }
     }
 
     /// Replaces entries behind a sequence, in their order, by what `change` returns, until that is nil. Returns whether

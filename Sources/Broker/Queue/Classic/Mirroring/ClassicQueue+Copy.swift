@@ -7,7 +7,7 @@ extension ClassicQueue {
     func addCopy(
         _ record: RecordPosition, _ shape: MessageRecord.Shape, _ message: MirrorOperation.Message
     ) -> Bool {
-        lastSequence = max(lastSequence, message.sequence)
+        hasSeen(message.sequence)
         guard sorted.entry(message.sequence) == nil else {
             node.store.release(record)
             return false
@@ -47,7 +47,7 @@ extension ClassicQueue {
         sorted.insert(entry)
         readyBytes += Int(entry.bodyBytes)
         if entry.isCold { coldReady += 1 }
-        lastSequence = max(lastSequence, entry.sequence)
+        hasSeen(entry.sequence)
     }
 
     /// Removes all messages outside the ranges that the leader holds; returns the ranges that are missing here.
@@ -58,7 +58,7 @@ extension ClassicQueue {
             return true
         }
         for sequence in ended { endCopy(of: sequence) }
-        if let last = held.last { lastSequence = max(lastSequence, last.upperBound) }
+        for range in held { hasSeen(range.upperBound) }
         return held.subtracting(sorted.sequenceRuns)
     }
 
@@ -73,7 +73,8 @@ extension ClassicQueue {
 
     /// Marks the messages that the old leader has delivered as redelivered; returns how many there are.
     func markDeliveredCopies() -> Int {
-        let delivered = readyEntries(after: 0, through: deliveredUpTo, limit: .max)
+        let delivered = readyEntries(after: 0, through: highestSequence(ofArrival: deliveredUpTo), limit: .max)
+            .filter { $0.arrival <= deliveredUpTo }
         for entry in delivered {
             var marked = entry
             marked.flags |= QueueEntry.redelivered
@@ -82,10 +83,10 @@ extension ClassicQueue {
         return delivered.count
     }
 
-    /// The leader has delivered everything up to a sequence at least once.
-    func leaderDelivered(upTo sequence: UInt64) {
-        guard sequence > deliveredUpTo else { return }
-        deliveredUpTo = sequence
+    /// The leader may have delivered everything up to an arrival.
+    func leaderDelivered(upTo arrival: UInt64) {
+        guard arrival > deliveredUpTo else { return }
+        deliveredUpTo = arrival
         if queue.isDurable { node.store.noteDeliveries(of: self) }
     }
 }

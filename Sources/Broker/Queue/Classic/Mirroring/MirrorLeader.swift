@@ -162,7 +162,7 @@ final class MirrorLeader {
         } else {
             session.phase = .streaming
             session.predating = classic.heldCount
-            session.predatesThrough = classic.lastSequence
+            session.predatesThrough = classic.lastArrival
             begin = MirrorBegin(operation: lastOperation, deliveredUpTo: classic.deliveredUpTo, held: nil)
         }
         mirrors.member.write(.mirrorBegin, queue.id, to: session.node) {
@@ -250,7 +250,7 @@ final class MirrorLeader {
     func ended(_ entry: QueueEntry) {
         ended.append(entry.sequence)
         sync?.ended(entry.sequence)
-        for session in sessions where session.isBehind && entry.sequence <= session.predatesThrough {
+        for session in sessions where session.isBehind && entry.arrival <= session.predatesThrough {
             session.predating -= 1
             if !session.isBehind { mirrors.review() }
         }
@@ -288,10 +288,10 @@ final class MirrorLeader {
         noteSending()
     }
 
-    /// All messages up to a sequence have been delivered.
-    func delivered(upTo sequence: UInt64) {
-        guard sequence > delivered else { return }
-        delivered = sequence
+    /// Messages up to an arrival may have been delivered.
+    func delivered(upTo arrival: UInt64) {
+        guard arrival > delivered else { return }
+        delivered = arrival
         hasDelivered = true
         noteSending()
     }

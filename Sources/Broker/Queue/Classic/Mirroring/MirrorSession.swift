@@ -47,7 +47,7 @@ final class MirrorSession {
     var knowsItsRole = false
     /// The mirror is in sync once it has acknowledged this operation.
     var joinsAt: UInt64?
-    /// Messages from before the mirror joined that are still in the queue, and their highest possible sequence. As long
+    /// Messages from before the mirror joined that are still in the queue, and their highest possible arrival. As long
     /// as there are any, the mirror is not in sync.
     var predating = 0
     var predatesThrough: UInt64 = 0

@@ -52,13 +52,16 @@ final class MirrorSync {
         }
         while !hasSeenReady, session.backlog < Limits.mirrorWindowBytes {
             let entries = classic.readyEntries(
-                after: lookedUpTo, through: session.predatesThrough, limit: Limits.mirrorCopiedPerSlice)
+                after: lookedUpTo, through: classic.highestSequence(ofArrival: session.predatesThrough),
+                limit: Limits.mirrorCopiedPerSlice)
             guard let last = entries.last else {
                 hasSeenReady = true
                 break
             }
             lookedUpTo = last.sequence
-            read(entries, isCertain: true) { [self] entry in classic.entry(entry.sequence) }
+            read(entries.filter { $0.arrival <= session.predatesThrough }, isCertain: true) { [self] entry in
+                classic.entry(entry.sequence)
+            }
             if isReading { return false }
         }
         if hasSeenReady, !hasSeenHeld {
@@ -91,7 +94,7 @@ final class MirrorSync {
             finished: { [self] _ in
                 isReading = false
                 guard !isOver else { return }
-                cold.removeAll { $0.sequence > session.predatesThrough || settled.contains($0.sequence) }
+                cold.removeAll { $0.arrival > session.predatesThrough || settled.contains($0.sequence) }
                 readHeld(cold)
             })
     }
@@ -157,7 +160,7 @@ final class MirrorSync {
 
     /// Sends a message, unless it has been sent.
     func copy(_ entry: QueueEntry) {
-        guard !isOver, entry.sequence <= session.predatesThrough, !entry.isCold, copied.insert(entry.sequence).inserted
+        guard !isOver, entry.arrival <= session.predatesThrough, !entry.isCold, copied.insert(entry.sequence).inserted
         else { return }
         leader.send(entry, to: session)
     }
@@ -171,7 +174,7 @@ final class MirrorSync {
     func returned(_ entry: QueueEntry) {
         if !hasSeenHeld { settled.insert(entry.sequence) }
         guard entry.isCold else { return copy(entry) }
-        guard entry.sequence <= session.predatesThrough, !copied.contains(entry.sequence) else { return }
+        guard entry.arrival <= session.predatesThrough, !copied.contains(entry.sequence) else { return }
         // It is among the ready messages now, which may have been read already.
         givenBack.append(entry)
         leader.noteSending()

@@ -50,8 +50,8 @@ extension Queue {
     func beginMirroring() {
         guard let mirroring, let mirrors = mirrorsOfNode else { return }
         guard let classic else { return follow(in: mirrors) }
-        // Sequences of this epoch are higher than any before.
-        classic.lastSequence = max(classic.lastSequence, mirroring.sequenceFloor)
+        // Arrivals of this epoch are higher than any before.
+        classic.hasSeen(mirroring.arrivalFloor)
         lead(classic, in: mirrors)
     }
 

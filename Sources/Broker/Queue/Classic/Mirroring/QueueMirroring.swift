@@ -17,7 +17,7 @@ struct QueueMirroring: Hashable, Sendable {
     /// The mirrors that lack messages, oldest first.
     var unsynchronised: [JoiningMirror] = []
 
-    /// Number of low bits in a sequence that count messages; the bits above are the epoch. So two messages of a queue
+    /// Number of low bits in an arrival that count messages; the bits above are the epoch. So two messages of a queue
     /// never have the same sequence, even under different leaders.
     static let epochShift: UInt64 = 40
 
@@ -38,8 +38,9 @@ struct QueueMirroring: Hashable, Sendable {
     func isMirror(_ node: UInt32) -> Bool { mirrors.contains { $0.node == node } }
     func isInSync(_ node: UInt32) -> Bool { inSync.contains { $0.node == node } }
 
-    /// The sequences of this epoch are higher than this.
-    var sequenceFloor: UInt64 { epoch << Self.epochShift }
+    /// The arrivals of this epoch are higher than this. An arrival has room for 16,383 epochs; later leaders count on from
+    /// the last arrival that they know.
+    var arrivalFloor: UInt64 { min(epoch, QueueEntry.arrival(of: .max) >> Self.epochShift) << Self.epochShift }
 
     // MARK: Changes
 
