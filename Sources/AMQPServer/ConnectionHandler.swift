@@ -31,6 +31,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
     private var hasStopped = false
     private var isReading = true
     private var isClosing = false
+    private var hasLastDeadline = false
     private var pacing = ReadPacing()
     /// Whether a pause of `pacing` is under way.
     private var isPausing = false
@@ -138,14 +139,18 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
     func update(_ connection: Connection) {
         guard let context, !isClosing else { return }
         if connection.isFinished {
-            isClosing = true
-            sendAll(connection, context)
             let box = NIOLoopBound(context, eventLoop: context.eventLoop)
+            if !hasLastDeadline {
+                hasLastDeadline = true
+                // Closes even if the client never reads the last bytes, or never hangs up.
+                context.eventLoop.scheduleTask(in: Self.lastFlush) { box.value.close(promise: nil) }
+            }
+            isClosing = !connection.awaitsHangUp
+            sendAll(connection, context)
+            guard isClosing else { return setReading(true, context) }
             context.writeAndFlush(wrapOutboundOut(ByteBuffer())).whenComplete { _ in
                 box.value.close(promise: nil)
             }
-            // Closes even if the client never reads the last bytes.
-            context.eventLoop.scheduleTask(in: Self.lastFlush) { box.value.close(promise: nil) }
             return
         }
         if context.channel.isWritable { sendAll(connection, context) }

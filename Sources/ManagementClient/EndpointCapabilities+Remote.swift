@@ -7,12 +7,14 @@ extension EndpointCapabilities {
             self.init(product: .lavinMQ, version: version, sortsAndFilters: true, hasPolicies: true)
             return
         }
-        let version = overview.productVersion ?? overview.rabbitmqVersion ?? ""
-        switch overview.productName {
-        case "Warren":
+        if let version = overview.warrenVersion {
             self.init(
                 product: .warren, version: version, statisticsInterval: .seconds(1), sortsAndFilters: true,
                 listsAllNodes: true)
+            return
+        }
+        let version = overview.productVersion ?? overview.rabbitmqVersion ?? ""
+        switch overview.productName {
         case "RabbitMQ", nil:
             self.init(
                 product: .rabbitMQ, version: version, sortsAndFilters: true, listsAllNodes: true, hasPolicies: true)

@@ -299,7 +299,9 @@ import Testing
         let list = #"[{"vhost": "/", "name": "b"}, {"vhost": "/", "name": "ab"}, {"vhost": "/", "name": "x"}]"#
         let answer: @Sendable (ScriptedServer.Request) -> ScriptedServer.Reply = { request in
             if request.line.contains("use_regex=true") { return .json("", status: 400) }
-            return .json(request.line.hasPrefix("GET /api/queues") ? list : #"{"product_name": "Warren"}"#)
+            return .json(
+                request.line.hasPrefix("GET /api/queues")
+                    ? list : #"{"product_name": "RabbitMQ", "warren_version": "0.1"}"#)
         }
         try await withEndpoint(answer) { endpoint, _ in
             let page = try await endpoint.queues(QueuePageRequest(sort: .name, nameFilter: "^a|x", usesRegex: true))

@@ -79,7 +79,7 @@ extension EndpointBehaviourTests {
             "ha-promote-on-failure must be \"always\" or \"when-synced\", got <<\"x\">>"
         ),
         (["queue-master-locator": "x"], "<<\"x\">> invalid queue-master-locator value"),
-        (["queue-mode": "lazy"], "policy setting 'queue-mode' is not implemented yet"),
+        (["queue-mode": "eager"], "<<\"eager\">> is not a valid queue-mode value"),
     ]
 
     @Test("a policy that makes no sense is refused in RabbitMQ's words", arguments: Way.allCases)

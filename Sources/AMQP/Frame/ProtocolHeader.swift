@@ -2,6 +2,8 @@
 public enum ProtocolHeader {
     /// "AMQP", 0, 0-9-1.
     public static let bytes: [UInt8] = [0x41, 0x4D, 0x51, 0x50, 0, 0, 9, 1]
+    /// The header of AMQP 0-9. Perl's clients send it and then speak 0-9-1, and RabbitMQ takes it for that.
+    private static let former: [UInt8] = [0x41, 0x4D, 0x51, 0x50, 1, 1, 0, 9]
 
     /// What the first bytes of a connection are.
     @frozen
@@ -16,8 +18,8 @@ public enum ProtocolHeader {
 
     /// Compares the first bytes of a connection.
     public static func parse(_ received: UnsafeRawBufferPointer) -> Outcome {
-        let known = min(received.count, bytes.count)
-        for index in 0..<known where received[index] != bytes[index] { return .other }
-        return known == bytes.count ? .amqp091 : .incomplete
+        let known = received.prefix(bytes.count)
+        guard bytes.starts(with: known) || former.starts(with: known) else { return .other }
+        return known.count == bytes.count ? .amqp091 : .incomplete
     }
 }

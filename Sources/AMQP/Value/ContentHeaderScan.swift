@@ -14,6 +14,9 @@ public struct ContentHeaderScan {
     public let userID: UnsafeRawBufferPointer?
     /// The headers' pairs, without the length before them, if any: what `FieldTable.init(decodingPairs:)` reads.
     public let headers: UnsafeRawBufferPointer?
+    /// Whether the properties ask the broker for more than routing by the key: a header is named `CC` or `BCC`, or
+    /// `reply_to` is `DirectReplyTo.name`.
+    public let hasAddresses: Bool
 
     /// Reads a header frame's payload. Throws `malformed` for a class other than 60 (basic), a weight other than 0, or
     /// bytes after the last property. The buffers are parts of `payload` and valid as long as it is.
@@ -42,6 +45,7 @@ public struct ContentHeaderScan {
         expiration = nil
         userID = nil
         headers = nil
+        hasAddresses = false
     }
 
     @usableFromInline
@@ -52,11 +56,17 @@ public struct ContentHeaderScan {
         if flags.contains(.contentType) { _ = try reader.readShortBytes() }
         if flags.contains(.contentEncoding) { _ = try reader.readShortBytes() }
         headers = flags.contains(.headers) ? try reader.readLongBytes() : nil
-        if let headers { try FieldTable.check(headers) }
+        var hasAddresses = false
+        var pairs = WireReader(headers ?? UnsafeRawBufferPointer(start: nil, count: 0))
+        while pairs.remaining > 0 {
+            if CopyHeader(name: try pairs.readShortBytes()) != nil { hasAddresses = true }
+            try FieldValue.skip(&pairs)
+        }
         deliveryMode = flags.contains(.deliveryMode) ? try reader.readUInt8() : 0
         priority = flags.contains(.priority) ? try reader.readUInt8() : nil
         if flags.contains(.correlationID) { _ = try reader.readShortBytes() }
-        if flags.contains(.replyTo) { _ = try reader.readShortBytes() }
+        if flags.contains(.replyTo), DirectReplyTo.isName(try reader.readShortBytes()) { hasAddresses = true }
+        self.hasAddresses = hasAddresses
         expiration = flags.contains(.expiration) ? try reader.readShortBytes() : nil
         if flags.contains(.messageID) { _ = try reader.readShortBytes() }
         if flags.contains(.timestamp) { _ = try reader.readUInt64() }

@@ -84,6 +84,7 @@ extension Channel {
     private func delivered(
         _ entry: QueueEntry, from queue: Queue, to consumer: Consumer?, isAutomaticAck: Bool, in node: Node
     ) {
+        if node.isTracing { node.firehose.delivered(entry, from: queue, on: self) }
         if entry.isRedelivered {
             queue.counters.redeliver &+= 1
             node.counters.redeliver &+= 1

@@ -29,7 +29,7 @@ extension Channel {
         case RelayMark.id where connection.isRelay:
             try receiveRelayMark(frame.payload)
         default:
-            try receive(connection.decode(frame.payload), after: previous)
+            try receive(connection.decode(frame.payload).withoutLineFeeds, after: previous)
         }
         return frame.byteCount
     }
@@ -137,13 +137,9 @@ extension Channel {
     }
 
     private func receive(_ declare: ExchangeDeclare) throws(ProtocolException) {
-        if !declare.passive {
-            try checkNotDefault(declare.exchange)
-            if declare.exchange.hasPrefix("amq."),
-                connection.virtualHost.exchanges[declare.exchange] == nil
-            {
-                try checkNotReserved(declare.exchange, "exchange")
-            }
+        try checkNotDefault(declare.exchange)
+        if !declare.passive, connection.virtualHost.exchanges[declare.exchange] == nil {
+            try checkNotReserved(declare.exchange, "exchange")
         }
         let flags = ExchangeFlags(
             isDurable: declare.durable, isAutoDelete: declare.autoDelete, isInternal: declare.internal,
@@ -157,7 +153,7 @@ extension Channel {
     private func receive(_ declare: QueueDeclare) throws(ProtocolException) {
         var name = declare.queue
         if !declare.passive {
-            if name.hasPrefix("amq."), connection.virtualHost.queuesByName[name] == nil {
+            if connection.virtualHost.queuesByName[name] == nil, !name.hasPrefix(DirectReplyTo.name) {
                 try checkNotReserved(name, "queue")
             }
             if name.isEmpty { name = node.uniqueName(prefix: "amq.gen-") }
@@ -188,6 +184,7 @@ extension Channel {
         let queue = try named(consume.queue)
         var consume = consume
         if consume.consumerTag.isEmpty { consume.consumerTag = node.uniqueName(prefix: "amq.ctag-") }
+        guard queue != DirectReplyTo.name else { return try consumeReplies(consume) }
         ask(
             .consume(queue: queue, consume, prefetch: prefetch), for: .basicConsume(consume),
             noWait: consume.noWait)

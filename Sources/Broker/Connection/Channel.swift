@@ -40,6 +40,8 @@ final class Channel {
     private var consumersByTag = NameTable<Consumer>()
     /// Cancelled consumers that still have unacknowledged deliveries.
     var cancelledConsumers = SlotList<Consumer>(\.channelPosition)
+    /// Set while it consumes direct replies.
+    var replyQueue: Queue?
     /// The queue that an empty queue name means (AMQP 0-9-1, `queue.bind`: "the last declared queue on the channel").
     var currentQueue = ""
 
@@ -376,7 +378,11 @@ final class Channel {
 
     /// Takes a consumer out of service; its deliveries stay unacknowledged.
     func stop(_ consumer: Consumer) {
-        if !consumer.isCancelled { consumer.queue.forwardCancel(of: consumer) }
+        // A cancelled consumer may have outlived its queue.
+        if !consumer.isCancelled {
+            consumer.queue.forwardCancel(of: consumer)
+            if consumer.queue === replyQueue { replyQueue = nil }
+        }
         consumers.remove(consumer)
         if consumersByTag[consumer.tag] === consumer { consumersByTag[consumer.tag] = nil }
         if consumer.unacked > 0 { cancelledConsumers.append(consumer) }
@@ -468,6 +474,7 @@ final class Channel {
         node.giveBack(&unacked, keeping: ending + cancelledConsumers.all, exceptPending: exceptPending)
         consumers.removeAll()
         consumersByTag.removeAll()
+        replyQueue = nil
         cancelledConsumers.removeAll()
     }
 }

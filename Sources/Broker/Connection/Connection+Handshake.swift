@@ -23,9 +23,9 @@ extension Connection {
         }
     }
 
-    /// Frames before `connection.open-ok`, and those that still come after `connection.close` was sent.
+    /// Frames before `connection.open-ok`, and those that still come after a `connection.close`.
     func receiveBeforeOpen(_ frame: ParsedFrame) throws(ProtocolException) -> Int {
-        if phase == .closing { return receiveWhileClosing(frame) }
+        if phase == .closing || phase == .closed { return receiveWhileClosing(frame) }
         if frame.type == .heartbeat { return frame.byteCount }
         guard frame.channel == 0, frame.type == .method else {
             throw ProtocolException(.unexpectedFrame, "expected a method frame on channel 0 while connecting")
@@ -65,7 +65,9 @@ extension Connection {
         }
         switch method {
         case .connectionCloseOK: close()
-        case .connectionClose: send(ConnectionCloseOK(), on: 0)
+        case .connectionClose:
+            send(ConnectionCloseOK(), on: 0)
+            awaitsHangUp = false
         default: break
         }
         return frame.byteCount
@@ -151,6 +153,7 @@ extension Connection {
 
     /// Ends the connection and tells the client why, if the handshake has got that far.
     func fail(_ exception: ProtocolException, method: MethodID? = nil) {
+        awaitsHangUp = false
         if refusal == nil { reportClose(exception.text) }
         let reason = ConnectionClose(
             replyCode: exception.code.rawValue, replyText: exception.text,

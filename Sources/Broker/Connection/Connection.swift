@@ -83,6 +83,9 @@ public final class Connection {
     @exclusivity(unchecked) private(set) var isCloseAsked = false
     /// When the connection closes although channels still wait for answers, which may never come.
     private(set) var closeDeadline: Instant?
+    /// Whether the socket of a finished connection should stay open until the client closes it. Some clients send
+    /// `connection.close` twice and expect two answers, as RabbitMQ gives them.
+    public internal(set) var awaitsHangUp = false
     /// Moves this connection's bytes. The node does not keep it alive.
     public weak var transport: (any Transport)?
 
@@ -123,7 +126,7 @@ public final class Connection {
         var used = 0
         do throws(ProtocolException) {
             if phase == .awaitingProtocolHeader { used = try receiveProtocolHeader(bytes) }
-            while used < bytes.count, phase != .awaitingProtocolHeader, phase != .closed {
+            while used < bytes.count, phase != .awaitingProtocolHeader, phase != .closed || awaitsHangUp {
                 let rest = UnsafeRawBufferPointer(rebasing: bytes[used...])
                 guard let count = try receiveFrame(rest) else { break }
                 used += count
@@ -131,7 +134,7 @@ public final class Connection {
         } catch {
             fail(error, method: failingMethod)
         }
-        if phase == .closed { used = bytes.count }
+        if phase == .closed, !awaitsHangUp { used = bytes.count }
         node.noteDirty(self)
         return used
     }
@@ -291,6 +294,7 @@ public final class Connection {
         closeChannels()
         send(ConnectionCloseOK(), on: 0)
         close()
+        awaitsHangUp = true
     }
 
     /// Ends the connection after its transport has closed. Unacknowledged deliveries go back to their queues in slices.
@@ -360,7 +364,7 @@ public final class Connection {
 
 /// Moves a connection's bytes, for example over a socket. The node calls it at the end of a tick.
 public protocol Transport: AnyObject {
-    /// Sends the bytes of `withOutbound`, closes if `isFinished`, and reads only if `wantsReading`.
+    /// Sends the bytes of `withOutbound`, closes if `isFinished` (but see `awaitsHangUp`), and reads only if `wantsReading`.
     func update(_ connection: Connection)
 
     /// Bytes that it has taken from the connection and not sent yet: the client does not read them.

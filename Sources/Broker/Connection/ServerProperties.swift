@@ -1,22 +1,28 @@
 internal import AMQP
+internal import Management
 
 extension Node {
     /// The properties that `connection.start` sends (AMQP 0-9-1 §1.4.2.1), with the capabilities that this broker has
-    /// (RabbitMQ, "Protocol Extensions").
+    /// (RabbitMQ, "Protocol Extensions"). For `product` and `version` see `Overview.compatibleVersion`.
     var serverProperties: FieldTable {
         [
             "capabilities": .table([
                 "publisher_confirms": .boolean(true),
+                "exchange_exchange_bindings": .boolean(true),
                 "basic.nack": .boolean(true),
+                "connection.blocked": .boolean(true),
+                "consumer_priorities": .boolean(true),
+                "direct_reply_to": .boolean(true),
                 "consumer_cancel_notify": .boolean(true),
                 "per_consumer_qos": .boolean(true),
                 "authentication_failure_close": .boolean(true),
             ]),
             "cluster_name": .string(configuration.name),
-            "information": .string("Licensed under the Apache License 2.0"),
+            "information": .string("Warren \(configuration.version). Licensed under the Apache License 2.0"),
             "platform": .string("Swift"),
-            "product": .string("Warren"),
-            "version": .string(configuration.version),
+            "product": .string("RabbitMQ"),
+            "version": .string(Overview.compatibleVersion),
+            "warren_version": .string(configuration.version),
         ]
     }
 }

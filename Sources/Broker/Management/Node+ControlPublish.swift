@@ -95,20 +95,18 @@ extension Node {
         guard let scan = try? ContentHeaderScan(payload: header) else {
             throw .refused(resource, reason: "the properties cannot be written")
         }
-        let lifetime: UInt64?
+        var assembly = PublishAssembly(route: route, key: message.key, isMandatory: false)
         do throws(ProtocolException) {
-            lifetime = try Expiration.milliseconds(scan.expiration)
+            try assembly.begin(published: header, scan: scan, replyAddress: nil, in: self)
         } catch {
             throw .refused(resource, reason: error.text)
         }
-        let queues = route.queues(for: header)
-        var assembly = PublishAssembly(route: route, key: message.key, isMandatory: false)
-        assembly.begin(header: header, scan: scan, lifetime: lifetime, in: self)
         let isTaken = message.body.withUnsafeBytes { assembly.append($0, in: self) }
         assert(isTaken, "the header announces the body's size")
-        let outcome = publish(Publish(message: assembly.message, route: route, queues: queues), from: .control)
-        guard outcome != .refused else { throw .queueIsFull(resource) }
-        return queues
+        let whole = assembly.publish(on: route)
+        if isTracing { firehose.published(whole, copies: assembly.copies, on: nil) }
+        guard publish(whole, from: .control) != .refused else { throw .queueIsFull(resource) }
+        return whole.queues
     }
 }
 

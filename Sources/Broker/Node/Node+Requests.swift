@@ -240,6 +240,7 @@ extension Node {
         _ request: Request, _ name: String, _ settings: QueueDefinition, passive: Bool, from origin: Origin,
         in host: VirtualHost
     ) throws(ProtocolException) -> Answer? {
+        if name.hasPrefix(DirectReplyTo.name) { return try declareReplies(request, name, from: origin, in: host) }
         // The owner of an exclusive queue may have gone, and this node may not have applied the queue's deletion yet: the
         // metadata decides whether the name is free.
         if let known = host.queuesByName[name], !known.isLocal, passive || known.settings.exclusiveOwner == nil {

@@ -64,6 +64,9 @@ public final class Node {
     private(set) var cluster: ClusterMember?
     /// Whether a mirror is so far behind that publishers must wait.
     @exclusivity(unchecked) var isMirrorBehind = false
+    /// Whether any virtual host traces its messages.
+    @exclusivity(unchecked) var isTracing = false
+    private(set) lazy var firehose = Firehose(node: self)
     /// Where confirms of watched queues are counted.
     let recorder: TimelineRecorder?
 

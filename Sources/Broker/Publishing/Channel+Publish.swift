@@ -4,7 +4,8 @@ internal import Journal
 /// `basic.publish` (AMQP 0-9-1 §1.8.3.7): method, content header, body.
 extension Channel {
     /// Handles a publish. When its header and its whole body follow in `rest` — nearly always — the message is
-    /// stored straight from there; otherwise it is assembled from the frames as they come.
+    /// stored straight from there. Otherwise it is assembled from the frames as they come; so is one with more to do
+    /// than routing by its key.
     func receivePublish(
         _ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer
     ) throws(ProtocolException) -> Int? {
@@ -52,12 +53,14 @@ extension Channel {
         _ key: UnsafeRawBufferPointer, on route: Route, isMandatory: Bool, _ frame: ParsedFrame,
         _ rest: UnsafeRawBufferPointer, in node: Node
     ) throws(ProtocolException) -> Int {
-        if let (content, body, used) = wholeContent(in: rest, after: frame.byteCount) {
+        if let (content, body, used) = wholeContent(in: rest, after: frame.byteCount), !content.scan.hasAddresses,
+            !node.isTracing
+        {
             try check(content)
             let lifetime = try Expiration.milliseconds(content.scan.expiration)
             let queues = route.queues(for: content.payload)
             var record: RecordPosition?
-            if !queues.isEmpty || isMandatory {
+            if !queues.isEmpty || isMandatory || route.reply != nil {
                 let fresh = node.store.memory.allocate(
                     MessageRecord.byteCount(
                         key: key.count, header: content.payload.count, body: body.count, isChunked: false))
@@ -179,9 +182,9 @@ extension Channel {
             throw ProtocolException(.syntaxError, "content header that cannot be read")
         }
         try check(Content(payload: payload, scan: scan))
-        let lifetime = try Expiration.milliseconds(scan.expiration)
-        assembly?.begin(
-            header: payload, scan: scan, lifetime: lifetime, in: node, isTransactional: transaction != nil)
+        try assembly?.begin(
+            published: payload, scan: scan, replyAddress: replyQueue?.name, in: node,
+            isTransactional: transaction != nil)
         completeIfWhole()
     }
 
@@ -208,8 +211,10 @@ extension Channel {
             whole.abandon(in: node)
             return fail(.noExchange(whole.route?.exchange.name ?? "", connection.virtualHost.name))
         }
-        let queues = (whole.header ?? []).withUnsafeBytes { route.queues(for: $0) }
-        let publish = Publish(message: whole.message, route: route, queues: queues)
+        let publish = whole.publish(on: route)
+        if node.isTracing { node.firehose.published(publish, copies: whole.copies, on: self) }
+        // `receivePublish` did not know the queues of the copies.
+        if !whole.copies.isEmpty, isBackedUp(publish.route) { connection.pauseReading() }
         #if PLANTED_FAULTS
             // The publish has been confirmed already.
             if node.plantedFault == .confirmBeforeEnqueue, isConfirming {

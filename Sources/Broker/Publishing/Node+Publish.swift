@@ -97,7 +97,7 @@ extension Node {
     private func enqueue(_ publish: Publish, from publisher: Publisher) -> PublishOutcome {
         let message = publish.message
         guard let record = message.record, !publish.queues.isEmpty else {
-            unroutable(message, from: publisher.channel)
+            unroutable(message, on: publish.route, from: publisher.channel)
             return .settled
         }
         if publish.route.mayRefuse, !publisher.mustArrive(on: publish.route),
@@ -158,13 +158,14 @@ extension Node {
 
     /// Returns a message that no queue takes if it is mandatory, and drops it otherwise. Its confirm follows the return
     /// (RabbitMQ, "Publisher Confirms": "the broker will confirm once the exchange verifies a message won't route to any
-    /// queue").
-    private func unroutable(_ message: PublishedMessage, from channel: Channel?) {
+    /// queue"). A direct reply is such a message too, as in RabbitMQ 3: it is delivered, and returned if it is mandatory.
+    private func unroutable(_ message: PublishedMessage, on route: Route, from channel: Channel?) {
+        let isDelivered = route.reply.map { deliver(reply: message, to: $0, in: route.virtualHost) } ?? false
         if message.isMandatory, let channel, let record = message.record {
             counters.returnUnroutable &+= 1
             channel.counters.returnUnroutable &+= 1
             channel.sendReturn(record)
-        } else {
+        } else if !isDelivered {
             counters.dropUnroutable &+= 1
             channel?.counters.dropUnroutable &+= 1
         }

@@ -5,6 +5,15 @@ struct Publish {
     let message: PublishedMessage
     let route: Route
     var queues: [Queue]
+
+    /// For a publish that was routed some time ago: leaves out the queues that were deleted since. A new queue of the
+    /// same name takes the place of one, as in RabbitMQ, unless another node has chosen the queues.
+    mutating func replaceDeletedQueues() {
+        queues = queues.compactMap { queue in
+            guard queue.isDeleted else { return queue }
+            return route.isRelayed ? nil : queue.virtualHost.queuesByName[queue.name]
+        }
+    }
 }
 
 /// A message in the node's store, with the properties that queues must know.

@@ -9,6 +9,8 @@ struct PublishAssembly {
     let key: [UInt8]
     let isMandatory: Bool
     private(set) var header: [UInt8]?
+    /// More routing keys, from the header.
+    private(set) var copies: [[UInt8]] = []
     private(set) var bodyBytes = 0
     private var isPersistent = false
     /// Milliseconds to live, if any.
@@ -31,6 +33,24 @@ struct PublishAssembly {
     /// Whether its chunks go to the journal one by one.
     var isWrittenAsItComes: Bool { body != 0 }
 
+    /// Takes the content header of a publisher's message, and does what its properties ask for; see `Addressing`.
+    mutating func begin(
+        published payload: UnsafeRawBufferPointer, scan: ContentHeaderScan, replyAddress: String?, in node: Node,
+        isTransactional: Bool = false
+    ) throws(ProtocolException) {
+        let lifetime = try Expiration.milliseconds(scan.expiration)
+        // The publisher's own node has done that for a relayed message.
+        guard scan.hasAddresses, route?.isRelayed == false else {
+            return begin(header: payload, scan: scan, lifetime: lifetime, in: node, isTransactional: isTransactional)
+        }
+        let addressing = try Addressing(payload, replyAddress: replyAddress)
+        copies = addressing.copies
+        addressing.header.withUnsafeBytes {
+            begin(header: $0, scan: scan, lifetime: lifetime, in: node, isTransactional: isTransactional)
+        }
+    }
+
+    /// Takes a content header as it is.
     mutating func begin(
         header payload: UnsafeRawBufferPointer, scan: ContentHeaderScan, lifetime: UInt64?, in node: Node,
         isTransactional: Bool = false
@@ -114,6 +134,13 @@ struct PublishAssembly {
         PublishedMessage(
             record: record, bodyBytes: bodyBytes, isPersistent: isPersistent, lifetime: lifetime,
             isMandatory: isMandatory)
+    }
+
+    /// The whole message with its queues.
+    func publish(on route: Route) -> Publish {
+        let header = header ?? []
+        let route = route.including(copies, header: header)
+        return Publish(message: message, route: route, queues: header.withUnsafeBytes { route.queues(for: $0) })
     }
 
     /// Frees an incomplete message.

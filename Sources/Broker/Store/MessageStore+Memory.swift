@@ -56,6 +56,29 @@ extension MessageStore {
         }
     }
 
+    /// Makes the record of a message that the broker publishes itself. Its body is still to be stored.
+    func allocate(key: [UInt8], header: [UInt8], bodyBytes: Int) -> RecordPosition {
+        let isChunked = bodyBytes > Limits.chunkBytes
+        let record = memory.allocate(
+            MessageRecord.byteCount(key: key.count, header: header.count, body: bodyBytes, isChunked: isChunked))
+        key.withUnsafeBytes { key in
+            header.withUnsafeBytes { header in
+                _ = MessageRecord.begin(
+                    memory.bytes(of: record), key: key, header: header, bodyBytes: bodyBytes, isChunked: isChunked)
+            }
+        }
+        return record
+    }
+
+    /// Gives a new record the body of another one, which must be in memory as a whole.
+    func copyBody(of old: RecordPosition, to new: RecordPosition) {
+        let shape = shape(of: old)
+        guard !shape.isChunked else { return bodies.shareChunks(of: old, with: new) }
+        // A journal of format 1 has large bodies in one piece too.
+        storeBody(
+            UnsafeRawBufferPointer(start: memory.bytes(of: old) + shape.bodyOffset, count: shape.bodyBytes), in: new)
+    }
+
     /// The payload of a message's content header. Valid until the record is released or moved.
     func header(of record: RecordPosition) -> UnsafeRawBufferPointer {
         let bytes = memory.bytes(of: record)

@@ -20,10 +20,12 @@ final class Route {
     let isRelayed: Bool
     /// Whether the messages are dead letters from another node.
     let isDeadLetter: Bool
+    /// The address of a channel that consumes replies, if the routing key is one; see `DirectReplies.swift`.
+    let reply: ReplyAddress?
 
     init(
         key: [UInt8], virtualHost: VirtualHost, exchange: Exchange, queues: [Queue], dependsOnHeaders: Bool,
-        version: UInt64, isRelayed: Bool = false, isDeadLetter: Bool = false
+        version: UInt64, isRelayed: Bool = false, isDeadLetter: Bool = false, reply: ReplyAddress? = nil
     ) {
         self.key = key
         self.virtualHost = virtualHost
@@ -36,6 +38,7 @@ final class Route {
         self.version = version
         self.isRelayed = isRelayed
         self.isDeadLetter = isDeadLetter
+        self.reply = reply
     }
 
     /// Whether this is still the route for a key of its vhost.
@@ -52,10 +55,22 @@ final class Route {
 extension Route {
     /// The queues for a message with this content header.
     func queues(for header: UnsafeRawBufferPointer) -> [Queue] {
-        guard dependsOnHeaders else { return queues }
-        return key.withUnsafeBytes { key in
+        dependsOnHeaders ? queues(for: header, copies: []) : queues
+    }
+
+    /// The route of one message that has more routing keys; see `CopyHeader`.
+    func including(_ copies: [[UInt8]], header: [UInt8]) -> Route {
+        guard !copies.isEmpty else { return self }
+        return Route(
+            key: key, virtualHost: virtualHost, exchange: exchange,
+            queues: header.withUnsafeBytes { queues(for: $0, copies: copies) }, dependsOnHeaders: false,
+            version: version, reply: reply)
+    }
+
+    private func queues(for header: UnsafeRawBufferPointer, copies: [[UInt8]]) -> [Queue] {
+        key.withUnsafeBytes { key in
             guard let publish = PublishMethod(key: key) else { return [] }
-            return virtualHost.route(from: exchange, publish.routingKey) {
+            return virtualHost.route(from: exchange, publish.routingKey, copies: copies) {
                 guard let pairs = (try? ContentHeaderScan(payload: header))?.headers else { return nil }
                 var reader = WireReader(pairs)
                 return try? FieldTable(decodingPairs: &reader)
@@ -105,7 +120,8 @@ struct Router {
         let (queues, usedHeaders) = virtualHost.route(from: found, routingKey) { nil }
         let route = Route(
             key: Array(key), virtualHost: virtualHost, exchange: found, queues: counted(queues),
-            dependsOnHeaders: usedHeaders, version: node.topologyVersion)
+            dependsOnHeaders: usedHeaders, version: node.topologyVersion,
+            reply: exchange.isEmpty && queues.isEmpty ? ReplyAddress(String(decoding: routingKey, as: UTF8.self)) : nil)
         recent[slot | 1] = recent[slot]
         recent[slot] = route
         return route

@@ -8,6 +8,7 @@ final class VirtualHost {
     private(set) var exchanges = NameTable<Exchange>()
     private(set) var queuesByName = NameTable<Queue>()
     var policies = Policies()
+    var isTracing = false
 
     /// A virtual host with the exchanges that each one has (AMQP 0-9-1 §3.1.3).
     init(name: String) {
@@ -17,7 +18,10 @@ final class VirtualHost {
         }
         // Both names of the headers exchange (AMQP 0-9-1 §3.1.3.4 names amq.match).
         add(Exchange(name: "amq.match", settings: ExchangeDefinition(kind: .headers, isDurable: true)))
-        // The default exchange is a direct one. Every queue is bound to it by its name; see `defaultDestination`.
+        add(
+            Exchange(
+                name: Firehose.exchange, settings: ExchangeDefinition(kind: .topic, isDurable: true, isInternal: true)))
+        // The default exchange is a direct one. Every queue is bound to it by its name.
         add(Exchange(name: "", settings: ExchangeDefinition(kind: .direct, isDurable: true)))
     }
 
@@ -93,9 +97,10 @@ final class VirtualHost {
     /// alternate exchanges where no binding matches (RabbitMQ, "Exchange to Exchange Bindings", "Alternate Exchanges").
     /// Each exchange is visited once, so that cycles end.
     ///
-    /// `headers` is called at most once, if a headers exchange is on the way; `usedHeaders` says whether it was.
+    /// `copies` are more routing keys. `headers` is called at most once, if a headers exchange is on the way; `usedHeaders` says whether it was.
     func route(
-        from exchange: Exchange, _ routingKey: UnsafeRawBufferPointer, headers: () -> FieldTable?
+        from exchange: Exchange, _ routingKey: UnsafeRawBufferPointer, copies: [[UInt8]] = [],
+        headers: () -> FieldTable?
     ) -> (queues: [Queue], usedHeaders: Bool) {
         var found: [Queue] = []
         var seenQueues: Set<UInt64> = []
@@ -122,9 +127,12 @@ final class VirtualHost {
                 usedHeaders = true
                 known = headers()
             }
-            let destinations =
-                next.name.isEmpty
-                ? defaultDestination(routingKey) : next.destinations(routingKey, headers: known)
+            var destinations = destinations(of: next, routingKey, headers: known)
+            if !copies.isEmpty, next.settings.kind == .direct || next.settings.kind == .topic {
+                for key in copies {
+                    destinations += key.withUnsafeBytes { self.destinations(of: next, $0, headers: nil) }
+                }
+            }
             for destination in destinations {
                 switch destination {
                 case .queue(let name): reach(queuesByName[name])
@@ -137,7 +145,10 @@ final class VirtualHost {
     }
 
     /// The default exchange leads to the queue that the routing key names.
-    private func defaultDestination(_ routingKey: UnsafeRawBufferPointer) -> [Destination] {
+    private func destinations(of exchange: Exchange, _ routingKey: UnsafeRawBufferPointer, headers: FieldTable?)
+        -> [Destination]
+    {
+        guard exchange.name.isEmpty else { return exchange.destinations(routingKey, headers: headers) }
         let name = String(decoding: routingKey, as: UTF8.self)
         return queuesByName[name] == nil ? [] : [.queue(name)]
     }

@@ -19,7 +19,7 @@ final class RollForward {
         case queue(UInt64)
     }
 
-    /// The use of an internal queue, which no client can name.
+    /// The use of an internal queue, which no client can name. `ReplyAddress.idBits` takes the fourth value.
     private enum Purpose: UInt64 {
         case letters = 0
         case slips, marks

@@ -308,8 +308,9 @@ final class TransactionEnd: CommitWaiter {
         // Nil if the channel is closed. It has then given back its deliveries, except those that a commit settles.
         let channel = openChannel(in: node)
         var budget = Limits.sliceEntries
-        while budget > 0, let publish = publishes.popFirst() {
+        while budget > 0, var publish = publishes.popFirst() {
             budget -= max(1, publish.queues.count)
+            if publish.queues.contains(where: \.isDeleted) { publish.replaceDeletedQueues() }
             if !isCommit {
                 if let record = publish.message.record { node.store.release(record) }
             } else if publish.message.isMandatory, publish.queues.isEmpty {
@@ -332,27 +333,18 @@ final class TransactionEnd: CommitWaiter {
         return publishes.isEmpty && settlements.isEmpty ? .whole : .unfinished
     }
 
-    /// Carries out a publish. Queues that were deleted since it was routed take nothing.
+    /// Carries out a publish.
     ///
     /// A queue may have a new leader by now, and the message goes on to that node. It cannot go in circles, because this
     /// node's metadata is at least as new as the sending node's.
     private func carryOut(_ publish: Publish, from channel: Channel?, in node: Node) {
         // The node that handed over the message has counted it.
         if publish.route.isRelayed { node.relayedCounters.publish &+= 1 }
-        var present = publish
-        present.queues.removeAll(where: \.isDeleted)
-        guard present.queues.count == publish.queues.count || !present.queues.isEmpty else {
-            // The message was routable, so it is neither returned nor counted as dropped.
-            node.counters.publish &+= 1
-            publish.route.exchange.counters.publishIn &+= 1
-            if let record = publish.message.record { node.store.release(record) }
-            return
-        }
-        for queue in present.queues {
+        for queue in publish.queues {
             isAbout(to: queue)
             isAboutToFill(queue, bodyBytes: publish.message.bodyBytes)
         }
-        node.publish(present, from: .commit(self, channel))
+        node.publish(publish, from: .commit(self, channel))
     }
 
     private func carryOut(_ pending: PendingSettlement, on channel: Channel?, in node: Node) {

@@ -1,10 +1,14 @@
 /// The broker at a glance: `/api/overview`.
 public struct Overview: Hashable, Sendable, Codable {
+    /// The RabbitMQ whose behaviour Warren keeps. Warren gives that as its product and version, because clients choose
+    /// features by them: kombu, for example, sets the prefetch of a Celery worker otherwise.
+    public static let compatibleVersion = "3.10.8"
+
     /// The node that answered.
     public var node: String?
     /// The name of the cluster.
     public var clusterName: String?
-    /// "RabbitMQ" or "Warren"; LavinMQ does not give it.
+    /// "RabbitMQ", also from Warren; LavinMQ does not give it.
     public var productName: String?
     /// The product's own version.
     public var productVersion: String?
@@ -12,6 +16,8 @@ public struct Overview: Hashable, Sendable, Codable {
     public var rabbitmqVersion: String?
     /// LavinMQ's version, given by LavinMQ only.
     public var lavinmqVersion: String?
+    /// Warren's version, given by Warren only.
+    public var warrenVersion: String?
     /// "none", "basic" or "detailed": whether the broker computes rates.
     public var ratesMode: String?
     /// True where the operator has switched statistics off.
@@ -43,6 +49,7 @@ public struct Overview: Hashable, Sendable, Codable {
         case productVersion = "product_version"
         case rabbitmqVersion = "rabbitmq_version"
         case lavinmqVersion = "lavinmq_version"
+        case warrenVersion = "warren_version"
         case ratesMode = "rates_mode"
         case statisticsDisabled = "disable_stats"
         case queueTotals = "queue_totals"
@@ -60,6 +67,7 @@ public struct Overview: Hashable, Sendable, Codable {
         productVersion = container.text(.productVersion)
         rabbitmqVersion = container.text(.rabbitmqVersion)
         lavinmqVersion = container.text(.lavinmqVersion)
+        warrenVersion = container.text(.warrenVersion)
         ratesMode = container.text(.ratesMode)
         statisticsDisabled = container.lenient(.statisticsDisabled)
         queueTotals = container.lenient(.queueTotals) ?? QueueTotals()

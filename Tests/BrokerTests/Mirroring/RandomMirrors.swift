@@ -30,7 +30,10 @@ final class RandomMirrors {
         try cluster.mirror(policy)
         for (place, name) in queues.enumerated() {
             let owner = try cluster.client(place + 1)
-            #expect(cluster.ask(owner, QueueDeclare(queue: name, durable: true)) == "queue.declare-ok")
+            // The second queue has priorities.
+            let declare = QueueDeclare(
+                queue: name, durable: true, arguments: ["x-max-priority": .int32(Int32(place * 2))])
+            #expect(cluster.ask(owner, declare) == "queue.declare-ok")
         }
         try #require(cluster.settle())
         let own = RandomSource(seed: seed &+ 2)
@@ -75,7 +78,9 @@ final class RandomMirrors {
             let text = "\(queues[draw(queues.count)]) \(sent)"
             sent += 1
             published[place].append(text)
-            publishers[place]?.publish(text, to: "", key: String(text.prefix(2)), persistent: true, 1)
+            publishers[place]?.publish(
+                text, to: "", key: String(text.prefix(2)), BasicProperties(deliveryMode: 2, priority: UInt8(sent % 3)),
+                1)
         }
     }
 

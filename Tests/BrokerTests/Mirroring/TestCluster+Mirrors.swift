@@ -38,9 +38,10 @@ extension TestCluster {
         try self.queue(queue, on: number).mirroring?.inSync.map { Int($0.node) }.sorted() ?? []
     }
 
-    /// The sequences of a queue's messages on a node.
+    /// The sequences of a queue's messages on a node, the oldest first.
     func sequences(_ queue: String, on number: Int) throws -> [UInt64] {
         try self.queue(queue, on: number).heldRanges.flatMap { Array($0) }
+            .sorted { QueueEntry.arrival(of: $0) < QueueEntry.arrival(of: $1) }
     }
 }
 

@@ -19,6 +19,8 @@ private struct RandomWork {
 
     var random: SplitMix64
     let disk = CrashingDisk()
+    /// The highest priority of "b".
+    let maxPriority: Int
     let node: Node
     let client: WireClient
     var nextBody = 1
@@ -33,6 +35,7 @@ private struct RandomWork {
 
     init(seed: UInt64) throws {
         random = SplitMix64(seed: seed)
+        maxPriority = seed % 3 == 0 ? 2 : 0
         disk.segmentBytes = 600
         disk.delaysReads = true
         // Half of the seeds keep nothing in memory that the disk has.
@@ -41,7 +44,8 @@ private struct RandomWork {
         client = try WireClient(node, opening: [1, 2, 3])
         client.send(ExchangeDeclare(exchange: "f", type: "fanout", durable: true), 1)
         for queue in ["a", "b", "t"] {
-            client.send(QueueDeclare(queue: queue, durable: queue != "t"), 1)
+            let arguments: FieldTable = ["x-max-priority": .int32(queue == "b" ? Int32(maxPriority) : 0)]
+            client.send(QueueDeclare(queue: queue, durable: queue != "t", arguments: arguments), 1)
             client.send(QueueBind(queue: queue, exchange: "f"), 1)
         }
         client.settle(disk)
@@ -70,12 +74,16 @@ private struct RandomWork {
         }
     }
 
+    private func properties(of body: Int) -> BasicProperties {
+        BasicProperties(deliveryMode: 2, priority: UInt8(body % (maxPriority + 1)))
+    }
+
     private mutating func publish() {
         let body = nextBody
         nextBody += 1
         let toAll = chance(30)
         let queues = toAll ? ["a", "b"] : [chance(50) ? "a" : "b"]
-        client.publish("\(body)", to: toAll ? "f" : "", key: queues[0], persistent: true, 1)
+        client.publish("\(body)", to: toAll ? "f" : "", key: queues[0], properties(of: body), 1)
         publishes += 1
         unconfirmed.append((publishes, body, queues))
         for queue in queues { messages[queue]?[body] = Message() }
@@ -129,7 +137,7 @@ private struct RandomWork {
         guard let queue = node.virtualHosts["/"]?.queuesByName[queue]?.classic else { return [] }
         var entries: [QueueEntry] = []
         for place in 0..<queue.ready.count { entries.append(queue.ready[place]) }
-        _ = queue.visitReturned(limit: .max) {
+        _ = queue.sorted.visit(limit: .max) {
             entries.append($0)
             return true
         }
@@ -153,7 +161,7 @@ private struct RandomWork {
         var bodies: [Int] = []
         for _ in 0...(random.next() % 4) {
             client.publish("\(nextBody)", to: "", key: "a", persistent: true, 2)
-            client.publish("\(nextBody)", to: "", key: "b", persistent: true, 2)
+            client.publish("\(nextBody)", to: "", key: "b", properties(of: nextBody), 2)
             for queue in ["a", "b"] { messages[queue]?[nextBody] = Message() }
             bodies.append(nextBody)
             nextBody += 1
@@ -209,7 +217,9 @@ private struct RandomWork {
             // Messages keep their order per channel: plain publishes on one, commits on the other.
             let committed = Set(commits.joined())
             let published = (bodies.filter { !committed.contains($0) }, bodies.filter(committed.contains))
-            if published.0 != published.0.sorted() || published.1 != published.1.sorted() {
+            let levels = queue == "b" ? maxPriority + 1 : 1
+            let isBefore = { (one: Int, other: Int) in (other % levels, one) < (one % levels, other) }
+            if published.0 != published.0.sorted(by: isBefore) || published.1 != published.1.sorted(by: isBefore) {
                 return "\(queue): out of order: \(bodies)"
             }
             if Set(bodies).count != bodies.count { return "\(queue): twice: \(bodies)" }

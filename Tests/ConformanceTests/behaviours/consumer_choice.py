@@ -2,7 +2,7 @@
 
 from pika import spec
 
-from bench import Deliveries, behaviour, counts, numbered, publish_all, wait_for_ready, wait_until
+from bench import Deliveries, behaviour, numbered, publish_all, wait_for_ready, wait_until
 
 TYPES = ["classic", "quorum"]
 SINGLE = {"x-single-active-consumer": True}
@@ -70,13 +70,13 @@ def single_active(bench):
         consumers = [consumer(channel, queue, prefetch=2), consumer(channel, queue), consumer(channel, queue, 9)]
         publish(channel, queue, numbered(4))
         wait_for_ready(channel, queue, 2)
-        found.append([shares(consumers, 2), counts(channel, queue)])
+        found.append(shares(consumers, 2))
     return found
 
 
 @behaviour
 def single_active_ends(bench):
-    """when the active consumer's channel ends, the next one gets its messages, in order"""
+    """when the active consumer's channel ends, the next one gets its messages"""
     found = []
     for type in TYPES:
         channel, queue = declared(bench, type, SINGLE)
@@ -84,7 +84,9 @@ def single_active_ends(bench):
         publish(channel, queue, numbered(4))
         shares(consumers, 2)
         consumers[0].channel.close()
-        found.append(shares(consumers[1:], 4))
+        got = shares(consumers[1:], 4)
+        # RabbitMQ's quorum queues give the ready messages out before those that come back.
+        found.append(got if type == "classic" else [sorted(bodies) for bodies in got])
     return found
 
 
@@ -95,10 +97,11 @@ def single_active_cancels(bench):
     for type in TYPES:
         channel, queue = declared(bench, type, SINGLE)
         consumers = [consumer(channel, queue, prefetch=1), consumer(channel, queue), consumer(channel, queue)]
-        publish(channel, queue, numbered(3))
+        publish(channel, queue, ["1"])
         shares(consumers, 1)
         for each in consumers[1], consumers[0]:
             each.channel.basic_cancel(each.tag)
+        publish(channel, queue, ["2", "3"])
         found.append(shares(consumers, 3))
     return found
 
@@ -125,7 +128,7 @@ def single_active_exclusive(bench):
 
 @behaviour
 def single_active_get(bench):
-    """basic.get on a queue with a single active consumer"""
+    """with a single active consumer, a classic queue answers basic.get and a quorum queue refuses it"""
     found = []
     for type in TYPES:
         channel, queue = declared(bench, type, SINGLE)

@@ -2,7 +2,7 @@
 
 import pika
 
-from bench import behaviour, counts, drain, numbered, publish_all, refusal, text, wait_until
+from bench import behaviour, counts, drain, numbered, publish_all, refusal, text, wait_for_ready, wait_until
 
 EXCHANGE, KEY, KIND = "x-dead-letter-exchange", "x-dead-letter-routing-key", "x-queue-type"
 
@@ -335,3 +335,18 @@ def quorum_expired(bench):
     letter = take(channel, target)
     letter["headers"].pop("x-delivery-count", None)
     return letter
+
+
+@behaviour
+def at_least_once(bench):
+    """a quorum queue with the strategy at-least-once passes a rejected message on"""
+    source, target, channel = bench.queue("source"), bench.queue("target"), bench.channel()
+    channel.queue_declare(source, durable=True, arguments={
+        "x-queue-type": "quorum", "x-dead-letter-strategy": "at-least-once", "x-overflow": "reject-publish",
+        "x-dead-letter-exchange": "", "x-dead-letter-routing-key": target})
+    channel.confirm_delivery()
+    channel.queue_declare(target, durable=True)
+    channel.basic_publish("", source, b"m")
+    channel.basic_reject(channel.basic_get(source)[0].delivery_tag, requeue=False)
+    wait_for_ready(channel, target, 1)
+    return drain(channel, target)

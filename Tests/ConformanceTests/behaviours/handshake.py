@@ -177,3 +177,33 @@ def many_channels(bench):
     for number in range(1, 101):
         wire.open_channel(number)
     return [wire.call(number, spec.Basic.Qos(0, 1, False))["method"] for number in (1, 50, 100)]
+
+
+@behaviour
+def header_of_amqp_0_9(bench):
+    """a client that begins with the header of AMQP 0-9, as Perl's do, gets a connection"""
+    wire = bench.bare_wire()
+    wire.send_bytes(b"AMQP\x01\x01\x00\x09")
+    start = wire.read()
+    wire.start_ok()
+    wire.read()
+    wire.tune_ok()
+    return [start["version_major"], start["version_minor"], wire.call(0, spec.Connection.Open("/"))]
+
+
+@behaviour
+def product_and_capabilities(bench):
+    """the broker announces RabbitMQ 3.10 and all its capabilities, over AMQP and over HTTP"""
+    properties = bench.bare_wire().start()["server_properties"]
+    overview = bench.api("GET", "/api/overview")[1]
+    versions = [properties["version"], overview["product_version"], overview["rabbitmq_version"]]
+    return [
+        properties["product"], overview["product_name"], [version.split(".")[:2] for version in versions],
+        properties["capabilities"]]
+
+
+@behaviour
+def second_close(bench):
+    """a second connection.close, right after the answer to the first, is answered too"""
+    wire = bench.wire()
+    return [wire.call(0, spec.Connection.Close(200, "", 0, 0)) for _ in range(2)]

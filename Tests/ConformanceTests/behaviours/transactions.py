@@ -233,3 +233,28 @@ def commits_of_nothing(bench):
     """a commit and a rollback of nothing are answered"""
     name, other, channel = transactional(bench)
     return [channel.tx_commit(), channel.tx_rollback()]
+
+
+@behaviour
+def queue_deleted_before_commit(bench):
+    """a mandatory message comes back with the commit if its queue was deleted meanwhile"""
+    queue, wire = bench.queue(), bench.wire()
+    wire.call(1, spec.Queue.Declare(queue=queue))
+    wire.call(1, spec.Tx.Select())
+    wire.publish(1, "", queue, b"m", mandatory=True)
+    wire.call(1, spec.Queue.Delete(queue=queue))
+    wire.send(1, spec.Tx.Commit())
+    return wire.read_until("Tx.CommitOk")
+
+
+@behaviour
+def queue_declared_again_before_commit(bench):
+    """a queue that was deleted and declared again before the commit gets the message"""
+    queue, channel = bench.queue(), bench.channel()
+    channel.queue_declare(queue)
+    channel.tx_select()
+    channel.basic_publish("", queue, b"m", mandatory=True)
+    channel.queue_delete(queue)
+    channel.queue_declare(queue)
+    channel.tx_commit()
+    return drain(channel, queue)

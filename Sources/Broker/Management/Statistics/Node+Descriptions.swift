@@ -32,8 +32,10 @@ extension Node {
         var overview = Overview()
         overview.node = configuration.name
         overview.clusterName = configuration.name
-        overview.productName = "Warren"
-        overview.productVersion = configuration.version
+        overview.productName = "RabbitMQ"
+        overview.productVersion = Overview.compatibleVersion
+        overview.rabbitmqVersion = Overview.compatibleVersion
+        overview.warrenVersion = configuration.version
         overview.queueTotals = QueueTotals(
             messages: Measured(sums.ready + sums.unacked), messagesReady: Measured(sums.ready),
             messagesUnacknowledged: Measured(sums.unacked))

@@ -115,11 +115,13 @@ final class ClassicQueue {
 
     // MARK: Limits
 
-    /// Whether messages with so many bytes are refused: no consumer waits for them, and with them the queue would be over
+    /// Whether messages with so many bytes are refused: with them the queue would be over
     /// its limit (RabbitMQ, "Queue Length Limit": reject-publish).
     func refuses(_ count: Int = 1, bodyBytes: Int) -> Bool {
-        limits.rejectsPublishes && rotation.activeCount == 0
-            && limits.isOver(count: readyCount + count, bytes: readyBytes &+ bodyBytes)
+        guard limits.rejectsPublishes else { return false }
+        // Waiting consumers take the ready messages in this tick.
+        guard rotation.activeCount == 0 else { return limits.isOver(count: count, bytes: bodyBytes) }
+        return limits.isOver(count: readyCount + count, bytes: readyBytes &+ bodyBytes)
     }
 
     /// Whether the oldest messages must go. A queue that refuses publishes keeps them, also when commits and requeued

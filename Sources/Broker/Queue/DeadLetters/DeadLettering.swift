@@ -69,11 +69,11 @@ struct DeadLetterTarget: Hashable {
 /// The content header of a dead-lettered message: `x-death` lists its deaths, and the expiration is removed.
 struct DeathHeader {
     let bytes: [UInt8]
+    /// The keys in `CC`, if the dead letter goes to them too.
+    let copies: [[UInt8]]
     private let deaths: [FieldTable]
 
     private static let list = "x-death"
-    /// Bytes before the property flags: class, weight, body size.
-    private static let flagsOffset = 12
 
     /// Adds a death to a content header's payload; nil if that is malformed or the result exceeds a frame.
     init?(
@@ -81,25 +81,24 @@ struct DeathHeader {
         keepsCopies: Bool
     ) {
         do throws(WireError) {
-            let parts = try Parts(header)
+            var parts = try HeaderParts(header)
             var headers = try parts.headers()
-            var routingKeys = [FieldValue.bytes(Array(key.routingKey))]
-            // The `CC` keys are listed too. `BCC` keys are not: consumers must not see them.
-            if case .array(let copies)? = headers["CC"] {
-                for case .bytes(let copy) in copies { routingKeys.append(.bytes(copy)) }
-            }
+            // The keys of `BCC` are gone: consumers must not see them.
+            let copies = headers[CopyHeader.open.rawValue]?.routingKeys ?? []
+            let routingKeys = ([Array(key.routingKey)] + copies).map(FieldValue.bytes)
             var death: FieldTable = [
                 "count": .int64(1), "reason": .string(reason.rawValue), "queue": .string(queue),
                 "time": .timestamp(seconds), "exchange": .bytes(Array(key.exchange)),
                 "routing-keys": .array(routingKeys),
             ]
-            if let expiration = parts.expiration { death["original-expiration"] = .bytes(Array(expiration)) }
+            if let expiration = parts.expiration { death["original-expiration"] = .bytes(expiration) }
             deaths = Self.add(death, to: &headers)
-            if !keepsCopies { headers["CC"] = nil }
-            var writer = WireWriter(capacity: header.count + 256)
-            parts.write(headers, into: &writer)
-            guard writer.count <= Int(Limits.frameMax) - FrameHeader.overhead else { return nil }
-            bytes = Array(writer.bytes)
+            if !keepsCopies { headers[CopyHeader.open.rawValue] = nil }
+            self.copies = keepsCopies ? copies : []
+            parts.setHeaders(headers)
+            parts.expiration = nil
+            bytes = parts.payload
+            guard bytes.count <= Int(Limits.frameMax) - FrameHeader.overhead else { return nil }
         } catch {
             return nil
         }
@@ -174,58 +173,5 @@ struct DeathHeader {
             groups[place]["count"] = .int64(counts[place])
         }
         return groups.reversed()
-    }
-
-    // MARK: The rest of the header
-
-    /// A content header's payload, split at its headers and its expiration.
-    private struct Parts {
-        let header: UnsafeRawBufferPointer
-        let flags: PropertyFlags
-        let pairs: UnsafeRawBufferPointer?
-        let expiration: UnsafeRawBufferPointer?
-        /// The parts before the headers, between headers and expiration, and behind the expiration.
-        private let before: Range<Int>
-        private let between: Range<Int>
-        private let after: Range<Int>
-
-        init(_ header: UnsafeRawBufferPointer) throws(WireError) {
-            self.header = header
-            var reader = WireReader(header)
-            _ = try reader.readBytes(flagsOffset)
-            flags = PropertyFlags(rawValue: try reader.readUInt16())
-            func place(_ reader: borrowing WireReader) -> Int { header.count - reader.remaining }
-            let start = place(reader)
-            if flags.contains(.contentType) { _ = try reader.readShortBytes() }
-            if flags.contains(.contentEncoding) { _ = try reader.readShortBytes() }
-            before = start..<place(reader)
-            pairs = flags.contains(.headers) ? try reader.readLongBytes() : nil
-            let behind = place(reader)
-            if flags.contains(.deliveryMode) { _ = try reader.readUInt8() }
-            if flags.contains(.priority) { _ = try reader.readUInt8() }
-            if flags.contains(.correlationID) { _ = try reader.readShortBytes() }
-            if flags.contains(.replyTo) { _ = try reader.readShortBytes() }
-            between = behind..<place(reader)
-            expiration = flags.contains(.expiration) ? try reader.readShortBytes() : nil
-            after = place(reader)..<header.count
-        }
-
-        func headers() throws(WireError) -> FieldTable {
-            guard let pairs else { return FieldTable() }
-            var reader = WireReader(pairs)
-            return try FieldTable(decodingPairs: &reader)
-        }
-
-        func write(_ headers: FieldTable, into writer: inout WireWriter) {
-            func copy(_ range: Range<Int>, _ writer: inout WireWriter) {
-                writer.write(UnsafeRawBufferPointer(rebasing: header[range]))
-            }
-            copy(0..<flagsOffset, &writer)
-            writer.write(flags.union(.headers).subtracting(.expiration).rawValue)
-            copy(before, &writer)
-            writer.write(headers)
-            copy(between, &writer)
-            copy(after, &writer)
-        }
     }
 }

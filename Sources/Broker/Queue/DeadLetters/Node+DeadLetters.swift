@@ -150,16 +150,11 @@ extension Node {
             countUnroutable(letter)
             return nil
         }
-        let fresh = allocate(letter, bodyBytes: shape.bodyBytes)
-        if shape.isChunked {
-            if movingChunks {
-                store.bodies.moveChunks(from: record, to: fresh)
-            } else {
-                store.bodies.shareChunks(of: record, with: fresh)
-            }
+        let fresh = store.allocate(key: letter.key, header: letter.header.bytes, bodyBytes: shape.bodyBytes)
+        if shape.isChunked, movingChunks {
+            store.bodies.moveChunks(from: record, to: fresh)
         } else {
-            // A journal of format 1 has large bodies in one piece too.
-            store.storeBody(UnsafeRawBufferPointer(start: bytes + shape.bodyOffset, count: shape.bodyBytes), in: fresh)
+            store.copyBody(of: record, to: fresh)
         }
         if isAwaited { store.memory.retain(fresh) }
         let publish = letter.publish(fresh, bodyBytes: shape.bodyBytes)
@@ -195,7 +190,7 @@ extension Node {
             countUnroutable(letter)
             return .gone
         }
-        let fresh = allocate(letter, bodyBytes: shape.bodyBytes)
+        let fresh = store.allocate(key: letter.key, header: letter.header.bytes, bodyBytes: shape.bodyBytes)
         store.storeBody(UnsafeRawBufferPointer(start: start + shape.bodyOffset, count: shape.bodyBytes), in: fresh)
         return .published(letter.publish(fresh, bodyBytes: shape.bodyBytes))
     }
@@ -227,7 +222,7 @@ extension Node {
         // A virtual host that is being deleted dead-letters nothing.
         guard virtualHosts[queue.virtualHost.name] === queue.virtualHost, let published = PublishMethod(key: old),
             let scan = try? ContentHeaderScan(payload: oldHeader), let key = target.key(for: published.routingKey),
-            let route = route(key, in: queue.virtualHost)
+            let plain = route(key, in: queue.virtualHost)
         else { return nil }
         let header = DeathHeader(
             oldHeader, key: published, queue: queue.name, reason: reason,
@@ -237,6 +232,7 @@ extension Node {
             counters.dropUnroutable &+= 1
             return nil
         }
+        let route = plain.including(header.copies, header: header.bytes)
         var queues = header.bytes.withUnsafeBytes { route.queues(for: $0) }
         if reason != .rejected { queues.removeAll { header.isCycle($0.name) } }
         // Each queue keeps an entry for the dead letter, and there may be very many.
@@ -248,20 +244,4 @@ extension Node {
         let message = PublishedMessage(record: nil, bodyBytes: 0, isPersistent: false)
         publish(Publish(message: message, route: letter.route, queues: []), from: .deadLetter)
     }
-
-    private func allocate(_ letter: Letter, bodyBytes: Int) -> RecordPosition {
-        let isChunked = bodyBytes > Limits.chunkBytes
-        let record = store.memory.allocate(
-            MessageRecord.byteCount(
-                key: letter.key.count, header: letter.header.bytes.count, body: bodyBytes, isChunked: isChunked))
-        letter.key.withUnsafeBytes { key in
-            letter.header.bytes.withUnsafeBytes { header in
-                _ = MessageRecord.begin(
-                    store.memory.bytes(of: record), key: key, header: header, bodyBytes: bodyBytes, isChunked: isChunked
-                )
-            }
-        }
-        return record
-    }
-
 }

@@ -2,24 +2,27 @@ internal import AMQP
 internal import Journal
 
 extension MessageStore {
-    /// Stores a message that a quorum queue has delivered, and adds the header `x-delivery-count`. Nil if the bytes are
+    /// Stores a message that a quorum queue has delivered, and adds the header `x-delivery-count` if there is a count. Nil if the bytes are
     /// malformed. The caller holds one reference.
-    func allocate(delivered message: UnsafeRawBufferPointer, count: UInt32) -> (record: RecordPosition, bodyBytes: Int)?
-    {
+    func allocate(delivered message: UnsafeRawBufferPointer, count: UInt32?) -> (
+        record: RecordPosition, bodyBytes: Int
+    )? {
         guard let shape = MessageRecord.shape(journaled: message), !shape.isChunked, let base = message.baseAddress
         else { return nil }
         let start = base - MessageRecord.memoryBytes
         let key = UnsafeRawBufferPointer(start: start + shape.keyOffset, count: shape.keyBytes)
         let header = UnsafeRawBufferPointer(start: start + shape.headerOffset, count: shape.headerBytes)
-        guard let counted = DeliveryCountHeader(header, count) else { return nil }
+        let counted = count.flatMap { DeliveryCountHeader(header, $0) }
+        guard count == nil || counted != nil else { return nil }
+        let headerBytes = counted?.byteCount ?? header.count
         let isChunked = shape.bodyBytes > Limits.chunkBytes
         let record = memory.allocate(
             MessageRecord.byteCount(
-                key: key.count, header: counted.byteCount, body: shape.bodyBytes, isChunked: isChunked))
+                key: key.count, header: headerBytes, body: shape.bodyBytes, isChunked: isChunked))
         let target = memory.bytes(of: record)
         _ = MessageRecord.begin(
-            target, key: key, headerBytes: counted.byteCount, bodyBytes: shape.bodyBytes, isChunked: isChunked
-        ) { counted.write(to: $0) }
+            target, key: key, headerBytes: headerBytes, bodyBytes: shape.bodyBytes, isChunked: isChunked
+        ) { counted?.write(to: $0) ?? $0.copyMemory(from: start + shape.headerOffset, byteCount: headerBytes) }
         storeBody(UnsafeRawBufferPointer(start: start + shape.bodyOffset, count: shape.bodyBytes), in: record)
         return (record, shape.bodyBytes)
     }

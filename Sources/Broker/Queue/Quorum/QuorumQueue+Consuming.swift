@@ -272,19 +272,19 @@ extension QuorumQueue {
 
     /// The entry that the channel keeps for a delivery; nil if the message is malformed.
     private func entry(
-        _ sequence: UInt64, _ count: UInt32, _ message: UnsafeRawBufferPointer, _ consumer: UInt64
+        _ sequence: UInt64, _ count: UInt32?, _ message: UnsafeRawBufferPointer, _ consumer: UInt64
     ) -> QueueEntry? {
         guard let (record, bodyBytes) = node.store.allocate(delivered: message, count: count) else { return nil }
         return QueueEntry(
             sequence: sequence, subscription: consumer, record: record, bodyBytes: UInt32(clamping: bodyBytes),
-            flags: count > 0 ? QueueEntry.redelivered : 0)
+            flags: count ?? 0 > 0 ? QueueEntry.redelivered : 0)
     }
 
     private func deliver(
         _ sequence: UInt64, _ count: UInt32, _ message: UnsafeRawBufferPointer, to consumer: Consumer, _ id: UInt64
     ) {
-        // A malformed message stays unacknowledged in the queue.
-        guard let entry = entry(sequence, count, message, id) else { return }
+        // A first delivery to a consumer has no count, as in RabbitMQ. A malformed message stays unacknowledged in the queue.
+        guard let entry = entry(sequence, count == 0 ? nil : count, message, id) else { return }
         consumer.channel.deliver(entry, from: consumer.queue, to: consumer)
         consumer.wasServed = true
         if consumer.isAutomaticAck { settle(id, sequence, .ack) }

@@ -167,7 +167,7 @@ final class Relay {
     }
 
     /// What is sent from here on refers to this queue: the home must know the queue before it reads that.
-    func needs(_ queue: Queue) { needs(queue.mirroring?.index ?? queue.id) }
+    func needs(_ queue: Queue) { if !queue.isForReplies { needs(queue.mirroring?.index ?? queue.id) } }
     func needs(_ index: UInt64) { neededIndex = max(neededIndex, index) }
 
     func noteSending() {
