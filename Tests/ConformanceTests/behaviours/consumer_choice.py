@@ -84,9 +84,8 @@ def single_active_ends(bench):
         publish(channel, queue, numbered(4))
         shares(consumers, 2)
         consumers[0].channel.close()
-        got = shares(consumers[1:], 4)
-        # RabbitMQ's quorum queues give the ready messages out before those that come back.
-        found.append(got if type == "classic" else [sorted(bodies) for bodies in got])
+        # pika cancels before it closes, so the ready messages may come before those that go back.
+        found.append([sorted(bodies) for bodies in shares(consumers[1:], 4)])
     return found
 
 

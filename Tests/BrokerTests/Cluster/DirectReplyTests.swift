@@ -1,0 +1,67 @@
+import AMQP
+import Testing
+
+@testable import Broker
+
+@Suite("Direct replies in a cluster")
+struct DirectReplyTests {
+    private let cluster: TestCluster
+    private let client: WireClient
+    private let server: WireClient
+    private let address: String
+
+    /// A client on node 1 has sent a request to a server on node 2, through a queue on node 3.
+    init() throws {
+        let cluster = try TestCluster()
+        #expect(cluster.settle())
+        #expect(cluster.ask(try cluster.client(3), QueueDeclare(queue: "requests")) == "queue.declare-ok")
+        let (client, server) = (try cluster.client(1), try cluster.client(2))
+        #expect(cluster.ask(server, BasicConsume(queue: "requests", noAck: true)) == "basic.consume-ok")
+        #expect(cluster.ask(client, BasicConsume(queue: DirectReplyTo.name, noAck: true)) == "basic.consume-ok")
+        client.publish("request", key: "requests", BasicProperties(replyTo: DirectReplyTo.name), 1)
+        #expect(cluster.run { server.bodies == ["request"] })
+        let headers = server.frames.compactMap { if case .header(_, let header) = $0 { header } else { nil } }
+        address = try #require(headers.first?.properties.replyTo)
+        (self.cluster, self.client, self.server) = (cluster, client, server)
+    }
+
+    @Test("replies reach the client from another node, in order, and change no metadata")
+    func replies() throws {
+        let index = try cluster.node(1).topologyIndex
+        let large = String(repeating: "x", count: 2 * Limits.chunkBytes)
+        for body in ["1", large, "3"] { server.publish(body, key: address, BasicProperties(deliveryMode: 2), 1) }
+        #expect(cluster.run { client.bodies.last == "3" })
+        #expect(client.bodies.joined() == "1" + large + "3")
+        #expect(try cluster.node(1).topologyIndex == index)
+        #expect(try cluster.node(2).counters.dropUnroutable == 0)
+    }
+
+    @Test("a server on another node learns whether the client is there, and the reply queue is freed with its channel")
+    func declared() throws {
+        #expect(cluster.ask(server, QueueDeclare(queue: address, passive: true)) == "queue.declare-ok")
+        let queue = Glimpse(try cluster.node(1).queue(id: try #require(ReplyAddress(address)).id))
+        #expect(!queue.isGone)
+        #expect(cluster.ask(client, ChannelClose()) == "channel.close-ok")
+        server.publish("late", key: address, BasicProperties(), 1)
+        #expect(cluster.ask(server, QueueDeclare(queue: address, passive: true)) == "channel.close")
+        #expect(server.closing?.code == 404)
+        #expect(queue.isGone)
+    }
+
+    @Test("a reply to a node that is down is dropped and confirmed")
+    func nodeIsDown() throws {
+        cluster.crash(1)
+        #expect(cluster.ask(server, ConfirmSelect()) == "confirm.select-ok")
+        server.publish("late", key: address, BasicProperties(), 1)
+        #expect(cluster.run { server.confirmed.acks == [1] })
+        #expect(cluster.ask(server, QueueDeclare(queue: address, passive: true)) == "channel.close")
+    }
+
+    @Test("an address cannot name a declared queue, nor a node that does not exist")
+    func madeUp() throws {
+        let id = try cluster.queue("requests", on: 3).id
+        #expect(ReplyAddress("\(DirectReplyTo.name).3.\(String(id, radix: 36))") == nil)
+        let elsewhere = "\(DirectReplyTo.name).9.\(String(ReplyAddress.idBits, radix: 36))"
+        #expect(cluster.ask(server, QueueDeclare(queue: elsewhere, passive: true)) == "channel.close")
+    }
+}
