@@ -8,6 +8,8 @@ extension Connection {
         case .incomplete:
             return 0
         case .other:
+            // TLS begins with a record of type 22, "handshake" (RFC 8446 §5.1).
+            if bytes.first == 22 { reportClose("it speaks TLS to a plain port. Let it use amqp://, or the AMQPS port") }
             // The server answers with the version that it speaks and closes (AMQP 0-9-1 §2.2.4).
             ProtocolHeader.bytes.withUnsafeBytes { outbound.write($0) }
             close()

@@ -1,4 +1,5 @@
 internal import AMQP
+public import Access
 
 /// One client connection: turns the client's bytes into answers, with handshake, heartbeats and channels.
 ///
@@ -16,6 +17,8 @@ public final class Connection {
     let connectedAt: Instant
     /// Whether the client is on this machine.
     let isFromThisMachine: Bool
+    /// Nil for a connection without TLS. The owner of the socket sets it before it passes any bytes.
+    public var tls: ClientTLS?
 
     @exclusivity(unchecked) var phase = Phase.awaitingProtocolHeader
     @exclusivity(unchecked) var outbound = WireWriter(capacity: 512)

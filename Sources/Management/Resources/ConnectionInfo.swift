@@ -18,6 +18,14 @@ public struct ConnectionInfo: Hashable, Sendable, Codable {
     public var authMechanism: String?
     /// Whether it is encrypted.
     public var ssl: Bool?
+    /// The version of TLS: "tlsv1.2" or "tlsv1.3".
+    public var sslProtocol: String?
+    /// The distinguished name in the client's certificate.
+    public var peerCertSubject: String?
+    /// The distinguished name of the authority that signed the client's certificate.
+    public var peerCertIssuer: String?
+    /// Begin and end of the client's certificate.
+    public var peerCertValidity: String?
     /// The client's address.
     public var peerHost: String?
     /// The client's port.
@@ -53,6 +61,10 @@ public struct ConnectionInfo: Hashable, Sendable, Codable {
     enum CodingKeys: String, CodingKey {
         case name, vhost, user, node, state, `protocol`, ssl, channels, timeout
         case authMechanism = "auth_mechanism"
+        case sslProtocol = "ssl_protocol"
+        case peerCertSubject = "peer_cert_subject"
+        case peerCertIssuer = "peer_cert_issuer"
+        case peerCertValidity = "peer_cert_validity"
         case peerHost = "peer_host"
         case peerPort = "peer_port"
         case channelMax = "channel_max"
@@ -73,6 +85,10 @@ public struct ConnectionInfo: Hashable, Sendable, Codable {
         `protocol` = container.text(.protocol)
         authMechanism = container.text(.authMechanism)
         ssl = container.lenient(.ssl)
+        sslProtocol = container.text(.sslProtocol)
+        peerCertSubject = container.text(.peerCertSubject)
+        peerCertIssuer = container.text(.peerCertIssuer)
+        peerCertValidity = container.text(.peerCertValidity)
         peerHost = container.text(.peerHost)
         peerPort = container.count(.peerPort)
         channels = container.count(.channels)
@@ -98,6 +114,13 @@ public struct ConnectionInfo: Hashable, Sendable, Codable {
         try container.encodeIfPresent(`protocol`, forKey: .protocol)
         try container.encodeIfPresent(authMechanism, forKey: .authMechanism)
         try container.encodeIfPresent(ssl, forKey: .ssl)
+        if ssl != nil {
+            // RabbitMQ writes null for a connection without TLS or without a certificate.
+            try container.encode(sslProtocol, forKey: .sslProtocol)
+            try container.encode(peerCertSubject, forKey: .peerCertSubject)
+            try container.encode(peerCertIssuer, forKey: .peerCertIssuer)
+            try container.encode(peerCertValidity, forKey: .peerCertValidity)
+        }
         try container.encodeIfPresent(peerHost, forKey: .peerHost)
         try container.encodeIfPresent(peerPort, forKey: .peerPort)
         try container.encodeIfPresent(channels, forKey: .channels)

@@ -1,4 +1,5 @@
 internal import AMQP
+internal import Access
 internal import Management
 
 /// Sums over all queues, for the overview.
@@ -179,7 +180,11 @@ extension Node {
         info.state = connection.stateName
         info.protocol = "AMQP 0-9-1"
         info.authMechanism = connection.mechanism
-        info.ssl = false
+        info.ssl = connection.tls != nil
+        info.sslProtocol = connection.tls?.version
+        info.peerCertSubject = connection.tls?.certificate?.subject
+        info.peerCertIssuer = connection.tls?.certificate?.issuer
+        info.peerCertValidity = connection.tls?.certificate?.validity
         info.peerHost = connection.peerHost
         info.peerPort = connection.peerPort
         info.channels = connection.channels.count
