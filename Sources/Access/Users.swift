@@ -12,6 +12,11 @@ public struct Users: Sendable {
     /// Adds a user, or changes its password.
     public mutating func add(_ name: String, password: String) { passwords[name] = password }
 
+    /// Whether a user exists and may log in from there. For a client that has proved its name by a certificate.
+    public func knows(_ name: String, isFromThisMachine: Bool) -> Bool {
+        passwords[name] != nil && (isFromThisMachine || name != Self.guest)
+    }
+
     /// Whether a user may log in. Every byte of the password is compared, even after the first difference, so that the
     /// time taken does not reveal names or passwords.
     public func accept(_ name: String, password: some Collection<UInt8>, isFromThisMachine: Bool) -> Bool {

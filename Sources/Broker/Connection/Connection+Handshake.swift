@@ -19,7 +19,7 @@ extension Connection {
             send(
                 ConnectionStart(
                     versionMajor: 0, versionMinor: 9, serverProperties: node.serverProperties,
-                    mechanisms: Array("PLAIN AMQPLAIN".utf8), locales: Array("en_US".utf8)),
+                    mechanisms: Array(mechanisms.utf8), locales: Array("en_US".utf8)),
                 on: 0)
             return ProtocolHeader.bytes.count
         }
@@ -100,13 +100,19 @@ extension Connection {
 
     private func logIn(_ startOK: ConnectionStartOK) throws(ProtocolException) {
         clientProperties = startOK.clientProperties
+        if startOK.mechanism == Self.external, let tls { return logIn(by: tls) }
         let found = try Credentials(startOK)
         guard let credentials = found,
             node.configuration.users.accept(
                 credentials.user, password: credentials.password, isFromThisMachine: isFromThisMachine)
         else { return refuse(found?.user ?? "", mechanism: startOK.mechanism) }
-        user = credentials.user
-        mechanism = startOK.mechanism
+        admit(credentials.user, mechanism: startOK.mechanism)
+    }
+
+    /// Goes on after a good login.
+    func admit(_ name: String, mechanism: String) {
+        user = name
+        self.mechanism = mechanism
         phase = .awaitingTuneOK
         send(
             ConnectionTune(
@@ -115,7 +121,7 @@ extension Connection {
     }
 
     /// Refuses a login, after a delay that grows with each failure.
-    private func refuse(_ name: String, mechanism: String) {
+    func refuse(_ name: String, mechanism: String) {
         let wait = node.failedLogins.note(name, from: address, at: node.now.nanoseconds / 1_000_000)
         let exception = ProtocolException(
             .accessRefused,
