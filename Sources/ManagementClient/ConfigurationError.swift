@@ -6,6 +6,8 @@ public enum ConfigurationError: Error, Hashable, Sendable {
     case passwordMissing(user: String)
     /// A password would go over plain HTTP to another machine.
     case insecure(address: String)
+    /// A file with certificates or a key is missing, or holds something else.
+    case unreadable(file: String)
 }
 
 extension ConfigurationError: CustomStringConvertible {
@@ -19,6 +21,8 @@ extension ConfigurationError: CustomStringConvertible {
         case .insecure(let address):
             "\(address) is plain http to another machine, which would show the password to the network; "
                 + "use https, or allow it with --insecure"
+        case .unreadable(let file):
+            "\(file) cannot be read; give a PEM file, and a key without a passphrase"
         }
     }
 }

@@ -22,14 +22,15 @@ public final class RemoteEndpoint: Inspecting, Administering {
 
     /// An endpoint; nothing is sent yet.
     ///
-    /// Throws ``ConfigurationError/insecure(address:)`` for plain http beyond loopback unless `allowInsecure`.
+    /// Throws ``ConfigurationError/insecure(address:)`` for plain http beyond loopback unless `allowInsecure`, and
+    /// ``ConfigurationError/unreadable(file:)`` for a file of `tls`.
     public init(
         _ url: EndpointURL, credentials: Credentials, limits: RemoteLimits = RemoteLimits(),
-        allowInsecure: Bool = false
+        allowInsecure: Bool = false, tls: ClientTLSFiles = ClientTLSFiles()
     ) throws(ConfigurationError) {
         guard url.isEncrypted || url.isLoopback || allowInsecure else { throw .insecure(address: url.address) }
         address = url.address
-        transport = Transport(url, credentials: credentials, limits: limits)
+        transport = Transport(url, credentials: credentials, limits: limits, tls: try tls.configuration())
     }
 
     /// After a mistake on the command line, the endpoint is dropped without `shutdown`.

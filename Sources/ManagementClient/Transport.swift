@@ -40,15 +40,15 @@ struct Transport: Sendable {
 
     var address: String { url.address }
 
-    /// `authorities` are those that may sign the server's certificate; by default the system's.
+    /// `tls` says who may sign the server's certificate, by default the system's authorities, and has the client's own.
     init(
-        _ url: EndpointURL, credentials: Credentials, limits: RemoteLimits, authorities: NIOSSLTrustRoots = .default
+        _ url: EndpointURL, credentials: Credentials, limits: RemoteLimits,
+        tls: TLSConfiguration = .makeClientConfiguration()
     ) {
         self.url = url
         self.limits = limits
         authorization = credentials.authorization
-        var tls = TLSConfiguration.makeClientConfiguration()
-        tls.trustRoots = authorities
+        var tls = tls
         tls.applicationProtocols = ["http/1.1"]
         let target = HTTPConnection.Target(
             host: url.host.filter { $0 != "[" && $0 != "]" }, port: url.port,

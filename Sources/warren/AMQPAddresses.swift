@@ -16,6 +16,8 @@ struct AMQPAddresses: Sendable {
     let places: [Place]
     /// Whether a password may go unencrypted to another machine.
     let allowsInsecure: Bool
+    /// The files for the management API, which serve for AMQP too.
+    let tls: ClientTLSFiles
 
     /// The addresses that the user gave, or else that of the first endpoint that answers.
     func find() async throws(EndpointError) -> [AMQPURI] {
@@ -37,7 +39,7 @@ struct AMQPAddresses: Sendable {
         }
         // If the management API is encrypted, AMQP must be encrypted too.
         if let encrypted, plain == nil || place.url.isEncrypted || !place.url.isLoopback {
-            return uri(encrypted, .init())
+            return uri(encrypted, .init()).using(tls)
         }
         guard let plain else {
             throw .refused(
@@ -49,5 +51,17 @@ struct AMQPAddresses: Sendable {
                 reason: "its listener is not encrypted; name an amqps:// address with --amqp, or use --insecure")
         }
         return uri(plain, nil)
+    }
+}
+
+extension AMQPURI {
+    /// The address with these files where it names none of its own. An address without TLS stays as it is.
+    func using(_ files: ClientTLSFiles) -> AMQPURI {
+        guard var own = tls else { return self }
+        own.authorities = own.authorities ?? files.authorities
+        if own.certificate == nil { (own.certificate, own.key) = (files.certificate, files.key) }
+        var address = self
+        address.tls = own
+        return address
     }
 }

@@ -31,6 +31,19 @@ struct EndpointOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
+            "The authorities that sign the broker's certificate; by default the system's.", valueName: "file"))
+    var cacertfile: String?
+
+    @Option(help: ArgumentHelp("A certificate to show to the broker.", valueName: "file"))
+    var certfile: String?
+
+    @Option(help: ArgumentHelp("The private key of --certfile.", valueName: "file"))
+    var keyfile: String?
+
+    private var tls: ClientTLSFiles { ClientTLSFiles(authorities: cacertfile, certificate: certfile, key: keyfile) }
+
+    @Option(
+        help: ArgumentHelp(
             "A context of config.yaml: its URLs, user, password and limits.", valueName: "name"))
     var context: String?
 
@@ -38,6 +51,7 @@ struct EndpointOptions: ParsableArguments {
         if context != nil, !addresses.isEmpty {
             throw ValidationError("--context and --connect name two endpoints: use one of them")
         }
+        if (certfile == nil) != (keyfile == nil) { throw ValidationError("--certfile and --keyfile belong together") }
     }
 
     /// The endpoints with the settings that belong to them.
@@ -74,7 +88,7 @@ struct EndpointOptions: ParsableArguments {
                 "\(option): \(open) is not encrypted, which would show the password to the network; use amqps, or allow it "
                     + "with --insecure", .usage)
         }
-        return addresses
+        return addresses.map { $0.using(tls) }
     }
 
     /// The broker to connect to; nil if none is given.
@@ -119,7 +133,8 @@ struct EndpointOptions: ParsableArguments {
                             + "set \(Credentials.passwordVariable) instead")
                 }
                 let credentials = try Credentials(for: url, environment: environment)
-                let endpoint = try RemoteEndpoint(url, credentials: credentials, allowInsecure: allowsInsecure)
+                let endpoint = try RemoteEndpoint(
+                    url, credentials: credentials, allowInsecure: allowsInsecure, tls: tls)
                 return AMQPAddresses.Place(endpoint: endpoint, url: url, credentials: credentials)
             } catch {
                 throw Failure("\(context == nil ? "--connect" : "--context"): \(error)", .usage)
@@ -129,7 +144,7 @@ struct EndpointOptions: ParsableArguments {
         let named = try namedAddresses(context, places.first?.credentials, allowsInsecure: allowsInsecure)
         return Target(
             endpoints: places.map(\.endpoint), context: context, lock: lock,
-            amqp: AMQPAddresses(named: named, places: places, allowsInsecure: allowsInsecure))
+            amqp: AMQPAddresses(named: named, places: places, allowsInsecure: allowsInsecure, tls: tls))
     }
 }
 

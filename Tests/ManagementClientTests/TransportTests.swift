@@ -18,9 +18,11 @@ import Testing
     private func transport(
         _ url: String, limits: RemoteLimits = patient, authorities: NIOSSLTrustRoots = .default
     ) throws -> Transport {
-        Transport(
+        var tls = TLSConfiguration.makeClientConfiguration()
+        tls.trustRoots = authorities
+        return Transport(
             try EndpointURL(url), credentials: Credentials(user: "u", password: "p"), limits: limits,
-            authorities: authorities)
+            tls: tls)
     }
 
     private func withTransport(
