@@ -20,6 +20,7 @@ let package = Package(
         .library(name: "Broker", targets: ["Broker"]),
         .library(name: "AMQPServer", targets: ["AMQPServer"]),
         .library(name: "Journal", targets: ["Journal"]),
+        .library(name: "ServerTLS", targets: ["ServerTLS"]),
         // For `Benchmarks`, which is a package of its own.
         .library(name: "AMQP", targets: ["AMQP"]),
         .library(name: "Console", targets: ["Console"]),
@@ -66,9 +67,18 @@ let package = Package(
             ],
             swiftSettings: settings + [plantedFaults]),
         .target(
+            name: "ServerTLS",
+            dependencies: [
+                "Access",
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOTLS", package: "swift-nio"),
+                .product(name: "NIOSSL", package: "swift-nio-ssl"),
+            ],
+            swiftSettings: settings),
+        .target(
             name: "AMQPServer",
             dependencies: [
-                "Access", "Broker", "AMQP", "Journal", "Management",
+                "Access", "Broker", "AMQP", "Journal", "Management", "ServerTLS",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ],
@@ -104,7 +114,7 @@ let package = Package(
         .target(
             name: "ManagementServer",
             dependencies: [
-                "Access", "Management",
+                "Access", "Management", "ServerTLS",
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -132,7 +142,7 @@ let package = Package(
             dependencies: [
                 "Console", "Drills", "Moving", "Monitor", "AMQPServer", "ManagementClient", "ManagementServer",
                 "Broker",
-                "Access", "AMQPClient", "Terminal", "Management", "CMalloc", "Journal",
+                "Access", "AMQPClient", "Terminal", "Management", "CMalloc", "Journal", "ServerTLS",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
             ],
@@ -149,6 +159,14 @@ let package = Package(
             swiftSettings: settings),
         .testTarget(
             name: "SimulationTests", dependencies: ["Broker", "Raft", "AMQP", "Journal", "Management"],
+            swiftSettings: settings),
+        .testTarget(
+            name: "ServerTLSTests",
+            dependencies: [
+                "ServerTLS", "TestSupport",
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOEmbedded", package: "swift-nio"),
+            ],
             swiftSettings: settings),
         .testTarget(
             name: "AMQPServerTests",
@@ -208,7 +226,7 @@ let package = Package(
             exclude: [
                 "behaviours", "faults", "olddata", "bare_debian.py", "restart.py", "crash.py", "failover.py",
                 "failover_clusters.py",
-                "killpoint.c", "killpoints.py", "powerloss.c",
+                "killpoint.c", "killpoints.py", "powerloss.c", "tls",
             ],
             swiftSettings: settings),
         .testTarget(

@@ -3,9 +3,10 @@ internal import Broker
 internal import Management
 internal import NIOCore
 internal import NIOPosix
+public import ServerTLS
 
 /// Why a listener could not be opened.
-public struct ListenError: Error, CustomStringConvertible, Sendable {
+public struct ListenError: Error, Hashable, CustomStringConvertible, Sendable {
     /// The address that was asked for.
     public let host: String
     /// The port that was asked for.
@@ -34,9 +35,24 @@ extension ListenError {
     }
 }
 
+/// A port for AMQP over TLS.
+public struct AMQPSPort: Sendable {
+    /// The port; 0 means any free one.
+    public var number: Int
+    /// The certificate, and what is asked of clients.
+    public var tls: ServerTLS
+
+    /// Any free port unless told otherwise.
+    public init(_ number: Int = 0, tls: ServerTLS) {
+        self.number = number
+        self.tls = tls
+    }
+}
+
 /// An AMQP port of a node. Its connections live on the node's loop.
 struct AMQPListener {
     let channel: any NIOCore.Channel
+    let isEncrypted: Bool
 
     /// Unsent bytes of one socket: above `high` its deliveries pause, below `low` they continue.
     static let writeWaterMark = ChannelOptions.Types.WriteBufferWaterMark(low: 262_144, high: 1_048_576)
@@ -44,16 +60,20 @@ struct AMQPListener {
     static let readsPerTurn: UInt = 4
 
     /// Opens a port; 0 means any free one.
-    static func open(host: String, port: Int, driver: NodeDriver) async throws -> AMQPListener {
+    static func open(host: String, port: Int, tls: ServerTLS?, driver: NodeDriver) async throws -> AMQPListener {
         do {
-            return AMQPListener(channel: try await bind(host: host, port: port, driver: driver).get())
+            return AMQPListener(
+                channel: try await bind(host: host, port: port, tls: tls, driver: driver).get(), isEncrypted: tls != nil
+            )
         } catch {
             throw ListenError(host: host, port: port, error)
         }
     }
 
     /// Opens a listening socket whose connections go to the driver's node.
-    static func bind(host: String, port: Int, driver: NodeDriver) -> EventLoopFuture<any NIOCore.Channel> {
+    static func bind(host: String, port: Int, tls: ServerTLS?, driver: NodeDriver) -> EventLoopFuture<
+        any NIOCore.Channel
+    > {
         ServerBootstrap(group: driver.eventLoop, childGroup: driver.eventLoop)
             .serverChannelOption(.backlog, value: 1024)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -69,7 +89,9 @@ struct AMQPListener {
                         of: NIOBSDSocket.Handle.self, OpenFiles.hasRoom)
                     // Throwing here closes the socket.
                     guard isRoomy ?? true else { throw ChannelError.ioOnClosedChannel }
-                    try channel.pipeline.syncOperations.addHandler(ConnectionHandler(driver: driver))
+                    try tls?.encrypt(channel)
+                    try channel.pipeline.syncOperations.addHandler(
+                        ConnectionHandler(driver: driver, isEncrypted: tls != nil))
                 }
             }
             .bind(host: host, port: port)
@@ -77,8 +99,11 @@ struct AMQPListener {
 
     /// The listener as the management API reports it.
     func description(node: String) -> Listener {
-        Listener(node: node, protocol: "amqp", ipAddress: host, port: port)
+        Listener(node: node, protocol: Self.protocolName(isEncrypted: isEncrypted), ipAddress: host, port: port)
     }
+
+    /// RabbitMQ's name for the protocol of a listener.
+    static func protocolName(isEncrypted: Bool) -> String { isEncrypted ? "amqp/ssl" : "amqp" }
 
     var host: String { channel.localAddress?.ipAddress ?? "" }
     var port: Int { channel.localAddress?.port ?? 0 }

@@ -1,6 +1,7 @@
 internal import Access
 internal import Broker
 internal import NIOCore
+internal import ServerTLS
 
 #if canImport(Glibc)
     internal import Glibc
@@ -21,6 +22,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
     private static let lastFlush = TimeAmount.seconds(5)
 
     private let driver: NodeDriver
+    private let isEncrypted: Bool
     private var connection: Connection?
     private var context: ChannelHandlerContext?
     /// Received bytes that the connection has not parsed: part of a frame, or everything while it does not want to
@@ -38,14 +40,28 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
     /// Whether the socket may have left something unsent. Asking it for all connections would take long.
     private var mayHaveUnsent = false
 
-    init(driver: NodeDriver) { self.driver = driver }
+    init(driver: NodeDriver, isEncrypted: Bool) {
+        self.driver = driver
+        self.isEncrypted = isEncrypted
+    }
 
     func channelActive(context: ChannelHandlerContext) {
+        self.context = context
+        // Before the TLS handshake, so that a crash of the node ends that too.
+        driver.opened(self)
+        if !isEncrypted { accept(tls: nil, context) }
+    }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if let tls = event as? ClientTLS { accept(tls: tls, context) }
+    }
+
+    /// Hands the connection to the node.
+    private func accept(tls: ClientTLS?, _ context: ChannelHandlerContext) {
         guard let node = driver.node, !driver.hasEnded else {
             context.close(promise: nil)
             return
         }
-        self.context = context
         func text(_ address: SocketAddress?) -> String {
             address.map { "\($0.ipAddress ?? "local"):\($0.port ?? 0)" } ?? "unknown"
         }
@@ -53,9 +69,9 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
             peer: text(context.remoteAddress), local: text(context.localAddress),
             isFromThisMachine: ThisMachine.isSource(
                 context.remoteAddress?.ipAddress, of: context.localAddress?.ipAddress), now: driver.now)
+        connection.tls = tls
         connection.transport = self
         self.connection = connection
-        driver.opened(self)
         driver.tick()
     }
 
@@ -69,7 +85,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
             // If this fails, the client sees an orderly close instead of a reset.
             _ = socket.setSoLinger(linger(l_onoff: 1, l_linger: 0))
         }
-        context.close(promise: nil)
+        context.closeBeneathTLS()
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {

@@ -21,19 +21,19 @@ internal import NIOPosix
 public final class RunningBroker: Sendable {
     private let driver: NodeDriver
     private let group: MultiThreadedEventLoopGroup
-    private let listener: AMQPListener?
+    private let listeners: [AMQPListener]
     /// The node's management endpoint.
     public let endpoint: EmbeddedEndpoint
     /// What recovery found in the data directory; nil without one.
     public let recovered: RecoverySummary?
 
     private init(
-        driver: NodeDriver, group: MultiThreadedEventLoopGroup, listener: AMQPListener?, endpoint: EmbeddedEndpoint,
+        driver: NodeDriver, group: MultiThreadedEventLoopGroup, listeners: [AMQPListener], endpoint: EmbeddedEndpoint,
         recovered: RecoverySummary?
     ) {
         self.driver = driver
         self.group = group
-        self.listener = listener
+        self.listeners = listeners
         self.endpoint = endpoint
         self.recovered = recovered
     }
@@ -41,10 +41,10 @@ public final class RunningBroker: Sendable {
     /// Starts a node on its own thread and opens its AMQP port; port 0 means any free port, nil means no port. With
     /// `data` the node recovers from that directory and keeps its durable state there; without, nothing survives the
     /// node. Throws `ListenError` if the port cannot be opened and `StorageError` if the directory cannot be used;
-    /// nothing is left running then.
+    /// nothing is left running then. `amqps` opens a port with TLS too.
     public static func start(
         _ configuration: NodeConfiguration = NodeConfiguration(seed: .random(in: .min ... .max)),
-        host: String = "127.0.0.1", port: Int? = 0, data: DataOptions? = nil,
+        host: String = "127.0.0.1", port: Int? = 0, amqps: AMQPSPort? = nil, data: DataOptions? = nil,
         progress: @escaping @Sendable (DataDirectory.Progress) -> Void = { _ in }
     ) async throws -> RunningBroker {
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
@@ -54,13 +54,16 @@ public final class RunningBroker: Sendable {
             let recovered = try await driver.eventLoop.submit {
                 try driver.start(boxed.value, data: data, progress: progress)
             }.get()
-            var listener: AMQPListener?
-            if let port { listener = try await .open(host: host, port: port, driver: driver) }
+            var listeners: [AMQPListener] = []
+            if let port { listeners.append(try await .open(host: host, port: port, tls: nil, driver: driver)) }
+            if let amqps {
+                listeners.append(try await .open(host: host, port: amqps.number, tls: amqps.tls, driver: driver))
+            }
             return RunningBroker(
-                driver: driver, group: group, listener: listener,
+                driver: driver, group: group, listeners: listeners,
                 endpoint: EmbeddedEndpoint(
                     loop: driver, address: configuration.name, version: configuration.version,
-                    listeners: listener.map { [$0.description(node: configuration.name)] } ?? []),
+                    listeners: listeners.map { $0.description(node: configuration.name) }),
                 recovered: recovered)
         } catch {
             try? await group.shutdownGracefully()
@@ -68,8 +71,12 @@ public final class RunningBroker: Sendable {
         }
     }
 
+    private var listener: AMQPListener? { listeners.first { !$0.isEncrypted } }
+
     /// Where AMQP clients connect, as "HOST:PORT"; nil without a port.
     public var amqpAddress: String? { listener.map { "\($0.host):\($0.port)" } }
+    /// Where AMQP clients connect with TLS, as "HOST:PORT"; nil without such a port.
+    public var amqpsAddress: String? { listeners.first(where: \.isEncrypted).map { "\($0.host):\($0.port)" } }
     /// The AMQP port; nil without one.
     public var amqpPort: Int? { listener?.port }
     /// The node's loop, for embedding.
@@ -88,9 +95,9 @@ public final class RunningBroker: Sendable {
     /// Waits until the disk fails; the broker is useless then and should be stopped. Nil if the broker ends first.
     public func storageFailure() async -> StorageError? { await driver.awaitStorageFailure() }
 
-    /// Closes the port and all connections and ends the node. Its data directory, if any, keeps the durable state.
+    /// Closes the ports and all connections and ends the node. Its data directory, if any, keeps the durable state.
     public func stop() async throws {
-        try await listener?.channel.close()
+        for listener in listeners { try await listener.channel.close() }
         try await driver.stop()
         try await group.shutdownGracefully()
     }

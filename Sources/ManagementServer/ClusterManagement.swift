@@ -3,23 +3,26 @@ internal import Synchronization
 
 /// The management ports of a cluster's nodes. A port is open only while its node is alive.
 public final class ClusterManagement: Sendable {
-    /// A node's endpoint and its management address.
+    /// A node's endpoint and one of its management addresses.
     public struct Node: Sendable {
         let endpoint: any Inspecting & Administering
         let host: String
         let port: Int
+        let isEncrypted: Bool
         /// Keeps the port reserved for this process while nothing listens on it.
         private let reservation: (any Sendable)?
 
         /// A node and its management address; the port must not be 0. `reservation` is kept as long as the port is
         /// needed.
         public init(
-            endpoint: any Inspecting & Administering, host: String, port: Int, reservation: (any Sendable)? = nil
+            endpoint: any Inspecting & Administering, host: String, port: Int, isEncrypted: Bool = false,
+            reservation: (any Sendable)? = nil
         ) {
             self.reservation = reservation
             self.endpoint = endpoint
             self.host = host
             self.port = port
+            self.isEncrypted = isEncrypted
         }
     }
 
@@ -38,7 +41,8 @@ public final class ClusterManagement: Sendable {
 
     /// Opens a port for each node, then follows `changes`: the node's index from 0, and whether it is alive. `trouble`
     /// is called with a message if a port cannot be opened again. Throws ``ManagementListenError`` if a port cannot be
-    /// opened at the start; none is open then.
+    /// opened at the start; none is open then. `nodes` has the plain ports in the order of the nodes, and likewise the
+    /// encrypted ones.
     public static func start(
         _ nodes: [Node], settings: ManagementSettings = ManagementSettings(),
         changes: AsyncStream<(node: Int, isAlive: Bool)>,
@@ -58,14 +62,21 @@ public final class ClusterManagement: Sendable {
         return management
     }
 
-    /// "HOST:PORT" of each node, open or not.
-    public var addresses: [String] { nodes.map { "\($0.host):\($0.port)" } }
+    /// "HOST:PORT" of each node for HTTP, open or not.
+    public var addresses: [String] { places(encrypted: false).map(address) }
+    /// Likewise for HTTPS.
+    public var encryptedAddresses: [String] { places(encrypted: true).map(address) }
+
+    private func address(_ place: Int) -> String { "\(nodes[place].host):\(nodes[place].port)" }
+
+    /// The places of the ports of one kind, node by node.
+    private func places(encrypted: Bool) -> [Int] { nodes.indices.filter { nodes[$0].isEncrypted == encrypted } }
 
     private func open(_ place: Int) async throws {
         guard listeners.withLock({ $0[place] }) == nil else { return }
         let node = nodes[place]
         let listener = try await ManagementListener.start(
-            node.endpoint, host: node.host, port: node.port, settings: settings)
+            node.endpoint, host: node.host, port: node.port, isEncrypted: node.isEncrypted, settings: settings)
         listeners.withLock { $0[place] = listener }
     }
 
@@ -77,7 +88,13 @@ public final class ClusterManagement: Sendable {
         await listener?.stop()
     }
 
-    private func follow(_ place: Int, isAlive: Bool) async {
+    private func follow(_ node: Int, isAlive: Bool) async {
+        for places in [places(encrypted: false), places(encrypted: true)] where places.indices.contains(node) {
+            await settle(places[node], isAlive: isAlive)
+        }
+    }
+
+    private func settle(_ place: Int, isAlive: Bool) async {
         guard isAlive else { return await close(place) }
         do {
             try await open(place)

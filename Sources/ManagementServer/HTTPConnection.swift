@@ -1,6 +1,7 @@
 internal import Access
 internal import NIOCore
 internal import NIOHTTP1
+internal import ServerTLS
 
 /// One connection to the management port. Reads its requests and answers them, one after the other.
 ///
@@ -20,15 +21,17 @@ struct HTTPConnection: Sendable {
     private let stream: NIOAsyncChannel<HTTPServerRequestPart, HTTPServerResponsePart>
     private let api: ManagementAPI
     private let bodies: RequestBodies
+    private let closed: @Sendable (_ address: String, _ reason: String) -> Void
 
     var channel: any Channel { stream.channel }
 
     /// Prepares a new connection, on its event loop. Throws if the process is short of file descriptors. The caller
     /// must call `serve`: SwiftNIO traps if the stream is dropped unused.
-    init(_ channel: any Channel, api: ManagementAPI, settings: ManagementSettings) throws {
+    init(_ channel: any Channel, api: ManagementAPI, settings: ManagementSettings, tls: ServerTLS?) throws {
         let pipeline = channel.pipeline.syncOperations
         let isRoomy = try pipeline.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self, OpenFiles.hasRoom)
         guard isRoomy ?? true else { throw ChannelError.ioOnClosedChannel }
+        try tls?.encrypt(channel)
         var limits = NIOHTTPDecoderLimitConfiguration()
         limits.maxHeaderFieldSize = Self.headerBytes
         limits.maxHeaderListSize = Self.headerBytes
@@ -43,6 +46,7 @@ struct HTTPConnection: Sendable {
             wrappingChannelSynchronously: channel, configuration: .init(isOutboundHalfClosureEnabled: true))
         self.api = api
         bodies = settings.bodies
+        closed = settings.connectionClosed
     }
 
     /// Returns when the connection is closed.
@@ -52,7 +56,11 @@ struct HTTPConnection: Sendable {
                 var parts = inbound.makeAsyncIterator()
                 do {
                     try await answerRequests(&parts, to: writer)
-                } catch is HTTPParserError {
+                } catch let error as HTTPParserError {
+                    if error == .invalidMethod {
+                        closed(
+                            Client(channel).address, "it does not speak HTTP. A client with TLS needs the HTTPS port")
+                    }
                     let reply = APIReply(status: 400, headers: [("connection", "close")])
                     try await writer.write(contentsOf: reply.parts(withBody: false))
                 }

@@ -1,16 +1,21 @@
 internal import Management
+internal import ServerTLS
 
 /// The part of RabbitMQ's management API that a console uses, over any endpoint: routes, shapes and status codes as
 /// RabbitMQ 3.10 has them (https://www.rabbitmq.com/docs/management, "HTTP API").
 struct ManagementAPI: Sendable {
     let endpoint: any Inspecting & Administering
+    let tls: ServerTLS?
     private let authentication: BasicAuthentication
     private let browsers: BrowserGuard
+    private let httpListeners: HTTPListeners
 
     init(endpoint: any Inspecting & Administering, _ settings: ManagementSettings = ManagementSettings()) {
         self.endpoint = endpoint
+        tls = settings.tls
         authentication = BasicAuthentication(settings)
         browsers = BrowserGuard(hosts: settings.hostNames)
+        httpListeners = settings.listeners
     }
 
     /// Checks the headers of a request and returns its user, before the body is read. Throws if the request is refused.
@@ -40,7 +45,14 @@ struct ManagementAPI: Sendable {
 
     // MARK: The broker and its nodes
 
-    func overview(_ request: APIRequest) async throws -> APIReply { try .json(try await endpoint.overview()) }
+    func overview(_ request: APIRequest) async throws -> APIReply { try .json(try await overviewWithListeners()) }
+
+    /// The endpoint's overview, with the HTTP ports among its listeners.
+    func overviewWithListeners() async throws -> Overview {
+        var overview = try await endpoint.overview()
+        overview.listeners += httpListeners.all
+        return overview
+    }
 
     private struct WhoAmI: Encodable {
         var name: String

@@ -22,27 +22,44 @@ public final class ManagementListener: Sendable {
     public let host: String
     /// The port that it got.
     public let port: Int
+    /// Whether it speaks HTTPS.
+    public let isEncrypted: Bool
     private let channel: any Channel
     private let connections: OpenConnections
+    /// Takes the port off the overview's listeners.
+    private let unlist: @Sendable () -> Void
 
     /// "HOST:PORT".
     public var address: String { "\(host):\(port)" }
 
-    private init(host: String, port: Int, channel: any Channel, connections: OpenConnections) {
+    private init(
+        host: String, port: Int, channel: any Channel, connections: OpenConnections, node: String,
+        isEncrypted: Bool, _ settings: ManagementSettings
+    ) {
         self.host = host
         self.port = channel.localAddress?.port ?? port
         self.channel = channel
         self.connections = connections
+        self.isEncrypted = isEncrypted
+        let listed = Listener(node: node, protocol: isEncrypted ? "https" : "http", ipAddress: host, port: self.port)
+        settings.listeners.opened(listed)
+        unlist = { settings.listeners.closed(listed) }
     }
 
     /// The size of a connection's read buffer. Fixed and small, because strangers can open many connections.
     private static let readBytes = 16_384
 
-    /// Opens the port; 0 means any free one. Throws ``ManagementListenError`` when it cannot be opened.
+    /// Opens the port; 0 means any free one. Throws ``ManagementListenError`` when it cannot be opened. An
+    /// encrypted port speaks HTTPS, and needs ``ManagementSettings/tls``.
     public static func start(
         _ endpoint: any Inspecting & Administering, host: String = "127.0.0.1", port: Int = 0,
+        isEncrypted: Bool = false,
         settings: ManagementSettings = ManagementSettings()
     ) async throws -> ManagementListener {
+        if isEncrypted, settings.tls == nil {
+            throw ManagementListenError(host: host, port: port, reason: "HTTPS needs a certificate", isTaken: false)
+        }
+        let tls = isEncrypted ? settings.tls : nil
         let api = ManagementAPI(endpoint: endpoint, settings)
         let connections = OpenConnections()
         do {
@@ -55,11 +72,13 @@ public final class ManagementListener: Sendable {
                 .childChannelInitializer { channel in
                     channel.eventLoop.makeCompletedFuture {
                         // Throwing here closes the socket.
-                        connections.serve(try HTTPConnection(channel, api: api, settings: settings))
+                        connections.serve(try HTTPConnection(channel, api: api, settings: settings, tls: tls))
                     }
                 }
                 .bind(host: host, port: port).get()
-            return ManagementListener(host: host, port: port, channel: channel, connections: connections)
+            return ManagementListener(
+                host: host, port: port, channel: channel, connections: connections, node: endpoint.address,
+                isEncrypted: isEncrypted, settings)
         } catch let error as IOError {
             throw ManagementListenError(
                 host: host, port: port, reason: error.errnoCode == EADDRINUSE ? "it is in use" : "\(error)",
@@ -69,6 +88,7 @@ public final class ManagementListener: Sendable {
 
     /// Answers the current requests, accepts no more, and closes the port.
     public func stop() async {
+        unlist()
         // Fails only if the port is closed already.
         try? await channel.close()
         await connections.stop()

@@ -1,4 +1,5 @@
 public import Access
+public import ServerTLS
 
 /// Who may use a management port, and under which name.
 public struct ManagementSettings: Sendable {
@@ -10,8 +11,14 @@ public struct ManagementSettings: Sendable {
     public var loginRefused: @Sendable (_ user: String, _ address: String) -> Void = { _, _ in }
     /// Limits the memory that the bodies of requests take.
     public var bodies: RequestBodies
+    /// The ports that are open with these settings, or with copies of them.
+    let listeners = HTTPListeners()
     /// A connection without traffic is closed after this time: see ``ConnectionGuard``.
     var silence = Duration.seconds(60)
+    /// The certificate of the encrypted ports. Plain ports need it too: they answer the health check for certificates.
+    public var tls: ServerTLS?
+    /// Called when a connection is closed because its client does not speak HTTP, with its address and the reason.
+    public var connectionClosed: @Sendable (_ address: String, _ reason: String) -> Void = { _, _ in }
 
     /// Guest and this machine's own names unless told otherwise.
     public init(users: Users = Users(), hostNames: [String] = [], bodies: RequestBodies = RequestBodies()) {

@@ -59,6 +59,8 @@ extension ManagementAPI {
         Route(.put, "/api/policies/:vhost/:name", setPolicy),
         Route(.delete, "/api/policies/:vhost/:name", clearPolicy),
 
+        Route(.get, "/api/health/checks/certificate-expiration/:within/:unit", checkCertificates),
+
         Route(.get, "/api/warren/faults", faults),
         Route(.post, "/api/warren/faults", injectFault),
         Route(.get, "/api/warren/timeline", timeline),

@@ -3,13 +3,15 @@ import Access
 import Broker
 import Journal
 import ManagementServer
+import ServerTLS
 import Terminal
 
 extension BrokerOptions {
-    /// Starts the broker, and its management API if `--http-port` or `defaultHTTPPort` gives a port. If a port is in
-    /// use, the error tells what to do.
+    /// Starts the broker, and its management API if `--http-port` or `defaultHTTPPort` gives a port. With `tls` both get
+    /// a port with TLS too, or instead if `isTLSOnly`. If a port is in use, the error tells what to do.
     func start(
-        defaultPort: Int, defaultHTTPPort: Int? = nil, defaultData: String? = nil, log: EventLog? = nil
+        defaultPort: Int, defaultHTTPPort: Int? = nil, defaultData: String? = nil, tls: ServerTLS?,
+        isTLSOnly: Bool = false, log: EventLog? = nil
     ) async throws -> RunningServices {
         // --faults alone means nothing without other nodes.
         if faults, nodeCount == 1 { throw Failure("--faults needs a cluster: use --nodes 3", .usage) }
@@ -17,64 +19,79 @@ extension BrokerOptions {
         if let access { Main.standardError(access) }
         let path = ephemeral ? nil : data ?? defaultData
         let options = path.map { DataOptions(path: $0, sync: sync.mode, salvages: salvage) }
-        let ports = (amqp: amqpPort ?? defaultPort, http: httpPort ?? defaultHTTPPort)
+        var ports = chosenPorts
+        (ports.amqp, ports.http) = (amqpPort ?? defaultPort, httpPort ?? defaultHTTPPort)
+        if tls != nil { ports.addTLS(nodes: nodeCount, isOnly: isTLSOnly) }
+        try ports.checkOverlap(nodes: nodeCount)
         do {
             return nodeCount == 1
-                ? try await startAlone(ports, options, log) : try await startCluster(ports, options, log)
+                ? try await startAlone(ports, tls, options, log) : try await startCluster(ports, tls, options, log)
         } catch let error as StorageError {
             throw Failure(error.description, .ioError)
         } catch let error as ListenError where error.isTaken {
+            let option = ports.option(of: error.port, nodes: nodeCount) ?? "--amqp-port"
             throw Failure(
                 """
                 \(error). Ways out:
-                  another port:                 --amqp-port 0 (any free one) or --amqp-port \(min(error.port + 1, 65535))
+                  another port:                 \(option) 0 (any free one) or \(option) \(min(error.port + 1, 65535))
                   look at what listens there:   warren --connect http://\(error.host):15672
                 """, .unavailable)
         } catch let error as ListenError {
             throw Failure("\(error). Choose an address of this machine with --bind", .unavailable)
         } catch let error as ManagementListenError {
+            let option = ports.option(of: error.port, nodes: nodeCount) ?? "--http-port"
+            let scheme = option == "--https-port" ? "https" : "http"
             throw Failure(
                 """
                 \(error). Ways out:
-                  another port:                 --http-port 0 (any free one) or --http-port \(min(error.port + 1, 65535))
-                  look at what listens there:   warren --connect http://\(error.host):\(error.port)
+                  another port:                 \(option) 0 (any free one) or \(option) \(min(error.port + 1, 65535))
+                  look at what listens there:   warren --connect \(scheme)://\(error.host):\(error.port)
                 """, .unavailable)
         }
     }
 
     private func startAlone(
-        _ ports: (amqp: Int, http: Int?), _ data: DataOptions?, _ log: EventLog?
+        _ ports: BrokerPorts, _ tls: ServerTLS?, _ data: DataOptions?, _ log: EventLog?
     ) async throws -> RunningServices {
-        let settings = try settings(log)
+        var settings = try settings(log)
+        settings.management.tls = tls
         let broker = try await RunningBroker.start(
-            settings.node, host: bind, port: ports.amqp, data: data, progress: Self.progress())
-        guard let port = ports.http else { return RunningServices(broker) }
+            settings.node, host: bind, port: ports.amqp, amqps: ports.amqps(tls), data: data, progress: Self.progress())
+        var listeners: [ManagementListener] = []
         do {
-            return RunningServices(
-                broker,
-                try await ManagementListener.start(
-                    broker.endpoint, host: bind, port: port, settings: settings.management))
+            for (port, isEncrypted) in ports.management {
+                listeners.append(
+                    try await ManagementListener.start(
+                        broker.endpoint, host: bind, port: port, isEncrypted: isEncrypted, settings: settings.management
+                    ))
+            }
+            return RunningServices(broker, listeners)
         } catch {
-            try? await broker.stop()
+            try? await RunningServices(broker, listeners).stop()
             throw error
         }
     }
 
     private func startCluster(
-        _ ports: (amqp: Int, http: Int?), _ data: DataOptions?, _ log: EventLog?
+        _ ports: BrokerPorts, _ tls: ServerTLS?, _ data: DataOptions?, _ log: EventLog?
     ) async throws -> RunningServices {
-        let settings = try settings(log)
+        var settings = try settings(log)
+        settings.management.tls = tls
         // A node that is down keeps its port, so reserve all ports before any node starts.
-        let reserved = try ports.http.map { try reserve($0) }
+        let reserved = try ports.management.map { (ports: try reserve($0.port), isEncrypted: $0.isEncrypted) }
         let cluster = try await RunningCluster.start(
             ClusterOptions(
-                nodes: nodeCount, host: bind, port: ports.amqp, data: data, allowsFaults: faults),
+                nodes: nodeCount, host: bind, port: ports.amqp, amqps: ports.amqps(tls), data: data,
+                allowsFaults: faults),
             template: settings.node, trouble: { Self.say($0) }, progress: Self.progress())
-        guard let reserved else { return RunningServices(cluster) }
+        guard !reserved.isEmpty else { return RunningServices(cluster) }
         do {
-            let nodes = reserved.enumerated().map { place, port in
-                ClusterManagement.Node(
-                    endpoint: cluster.endpoint(of: place + 1), host: port.host, port: port.port, reservation: port)
+            let nodes = reserved.flatMap { ports, isEncrypted in
+                ports.enumerated().map { place, port in
+                    ClusterManagement.Node(
+                        endpoint: cluster.endpoint(of: place + 1), host: port.host, port: port.port,
+                        isEncrypted: isEncrypted, reservation: port)
+                }
             }
             return RunningServices(
                 cluster,

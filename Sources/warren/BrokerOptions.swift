@@ -68,6 +68,13 @@ struct BrokerOptions: ParsableArguments {
     )
     var salvage = false
 
+    @OptionGroup(title: "TLS") var tls: TLSArguments
+
+    /// The ports that the options name.
+    var chosenPorts: BrokerPorts {
+        BrokerPorts(amqp: amqpPort, http: httpPort, amqps: tls.amqpsPort, https: tls.httpsPort)
+    }
+
     func validate() throws {
         if ephemeral, data != nil { throw ValidationError("--data and --ephemeral exclude each other") }
         if let nodes, !(1...ClusterOptions.nodesMax).contains(nodes) {
@@ -84,7 +91,7 @@ struct BrokerOptions: ParsableArguments {
             throw ValidationError("--http-host '\(name)' is no host name: use one like mq.example.com")
         }
         if faults, nodes == 1 { throw ValidationError("--faults needs a cluster: use --nodes 3") }
-        for (name, port) in [("--amqp-port", amqpPort), ("--http-port", httpPort)] {
+        for (name, port) in chosenPorts.named {
             let last = 65536 - (nodes ?? 1)
             guard let port, !(0...last).contains(port) else { continue }
             throw ValidationError("\(name) \(port) is not a port: use 0 (any free one) to \(last)")
@@ -113,6 +120,9 @@ struct BrokerOptions: ParsableArguments {
         if let log {
             node.report = { log.note($0, of: $1) }
             management.loginRefused = { log.note(.loginRefused(user: $0, address: $1), of: "management") }
+            management.connectionClosed = {
+                log.note(.connectionClosed(user: "", address: $0, reason: $1), of: "management")
+            }
         }
         return (node, management)
     }

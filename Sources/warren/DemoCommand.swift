@@ -26,7 +26,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         let log = EventLog.ofConsole()
         defer { log?.finish() }
         let running = try await ConsoleSession.beforeScreen(isEphemeral: broker.data == nil) { [broker] in
-            try await broker.start(defaultPort: 0, log: log)
+            try await broker.start(defaultPort: 0, tls: broker.tls.load(log), log: log)
         }
         for policy in DemoWorkload.policies { try await running.endpoint.setPolicy(policy) }
         let workload = DemoWorkload(uris: try running.amqpAddresses.map { try AMQPURI("amqp://\($0)") })

@@ -83,6 +83,11 @@ final class EventLog: Sendable {
         if isFirst { queue.asyncAfter(deadline: .now() + Self.span) { self.tellCounts() } }
     }
 
+    /// Writes a line that no client can cause, however many events there are.
+    func tell(_ level: Logger.Level, _ text: String) {
+        queue.async { self.logger.log(level: level, "\(text)") }
+    }
+
     /// Writes the counts so far, and returns when they are written.
     func finish() { queue.sync { tellCounts() } }
 

@@ -10,13 +10,13 @@ import Moving
 /// A running broker, of one node or several, with its management API.
 struct RunningServices: Sendable {
     private enum Brokers: Sendable {
-        case alone(RunningBroker, ManagementListener?)
+        case alone(RunningBroker, [ManagementListener])
         case cluster(RunningCluster, ClusterManagement?)
     }
 
     private let brokers: Brokers
 
-    init(_ broker: RunningBroker, _ management: ManagementListener? = nil) {
+    init(_ broker: RunningBroker, _ management: [ManagementListener]) {
         brokers = .alone(broker, management)
     }
 
@@ -49,9 +49,22 @@ struct RunningServices: Sendable {
     /// "HOST:PORT" of each node's management API.
     var httpAddresses: [String] {
         switch brokers {
-        case .alone(_, let management): [management?.address].compactMap { $0 }
+        case .alone(_, let management): management.filter { !$0.isEncrypted }.map(\.address)
         case .cluster(_, let management): management?.addresses ?? []
         }
+    }
+
+    /// The line that says where the broker listens: `ready amqp=HOST:PORT[,…] http=…`, with TLS also `amqp/ssl=…` and
+    /// `https=…`. The names are those of RabbitMQ's listeners.
+    var readyLine: String {
+        let (amqps, https): ([String], [String]) =
+            switch brokers {
+            case .alone(let broker, let management):
+                ([broker.amqpsAddress].compactMap { $0 }, management.filter(\.isEncrypted).map(\.address))
+            case .cluster(let cluster, let management): (cluster.amqpsAddresses, management?.encryptedAddresses ?? [])
+            }
+        let kinds = [("amqp", amqpAddresses), ("http", httpAddresses), ("amqp/ssl", amqps), ("https", https)]
+        return kinds.filter { !$1.isEmpty }.reduce("ready") { "\($0) \($1.0)=\($1.1.joined(separator: ","))" }
     }
 
     /// What was found in the data directories.
@@ -79,7 +92,7 @@ struct RunningServices: Sendable {
     func stop() async throws {
         switch brokers {
         case .alone(let broker, let management):
-            await management?.stop()
+            for listener in management { await listener.stop() }
             try await broker.stop()
         case .cluster(let cluster, let management):
             await management?.stop()

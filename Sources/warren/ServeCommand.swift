@@ -13,6 +13,7 @@ struct ServeCommand: AsyncParsableCommand {
         discussion: """
             Prints one line when it accepts connections: ready amqp=HOST:PORT http=HOST:PORT
             With --nodes 3 there are three of each, separated by commas.
+            With --tls-certificate the line also has amqp/ssl=HOST:PORT https=HOST:PORT, and SIGHUP reads the TLS files again.
             The HTTP port takes RabbitMQ's management API: 'warren --connect http://HOST:PORT' opens the console on it.
             User and password are guest/guest, from this machine alone; --user adds another. What is durable is kept in --data, by default in
             $XDG_STATE_HOME/warren/data, of a cluster of three in $XDG_STATE_HOME/warren/cluster-3.
@@ -25,18 +26,31 @@ struct ServeCommand: AsyncParsableCommand {
         help: "What is written to standard error: refused logins, closed connections, blocked publishers, elections.")
     var logLevel = LogLevelOption.info
 
+    @Flag(name: .customLong("tls-only"), help: "Open no port without TLS.")
+    var isTLSOnly = false
+
+    func validate() throws {
+        guard isTLSOnly else { return }
+        if broker.tls.certificate == nil { throw ValidationError("--tls-only needs --tls-certificate and --tls-key") }
+        if broker.amqpPort != nil || broker.httpPort != nil {
+            throw ValidationError("--tls-only opens no plain port: use --amqps-port and --https-port")
+        }
+    }
+
     func run() async throws {
         let signals = StopSignals()
         let log = EventLog(logLevel.level, to: .standardError)
         defer { log.finish() }
+        let tls = try broker.tls.load(log)
+        let reloading = tls.map { ReloadSignal($0, log: log) }
+        defer { withExtendedLifetime(reloading) {} }
         let running = try await signals.whileStarting(isEphemeral: broker.ephemeral) {
             try await broker.start(
-                defaultPort: 5672, defaultHTTPPort: 15672, defaultData: broker.standardData, log: log)
+                defaultPort: 5672, defaultHTTPPort: 15672, defaultData: broker.standardData, tls: tls,
+                isTLSOnly: isTLSOnly, log: log)
         }
         if let report = BrokerOptions.report(running.recovered) { Main.standardError(report) }
-        Main.standardOutput(
-            "ready amqp=\(running.amqpAddresses.joined(separator: ",")) "
-                + "http=\(running.httpAddresses.joined(separator: ","))")
+        Main.standardOutput(running.readyLine)
         // If the disk of a single node fails, the program ends as after a signal. In a cluster only that node ends.
         let watching = Task {
             let failure = await running.storageFailure()

@@ -48,7 +48,7 @@ struct WarrenCommand: AsyncParsableCommand, ConsoleHost {
         let log = EventLog.ofConsole()
         defer { log?.finish() }
         let running = try await ConsoleSession.beforeScreen(isEphemeral: broker.data == nil) {
-            try await broker.start(defaultPort: 5672, log: log)
+            try await broker.start(defaultPort: 5672, tls: broker.tls.load(log), log: log)
         }
         let end = await Result(
             ConsoleSession(

@@ -27,20 +27,21 @@ enum ImportTable {
         "Raft": Row(packages: collections),
 
         "AMQPClient": Row(["AMQP"], packages: nio.union(["NIOSSL"])),
-        "AMQPServer": Row(["Access", "AMQP", "Broker", "Journal", "Management"], packages: nio.union(["NIOSSL"])),
+        "AMQPServer": Row(["Access", "AMQP", "Broker", "Journal", "Management", "ServerTLS"], packages: nio),
         "Broker": Row(["Access", "AMQP", "Journal", "Management", "Raft"], packages: collections),
         "Console": Row(["Management", "Monitor", "Terminal"], packages: ["Yams"]),
         // Drills passes AMQP methods to the client, and runs the load on event loops of its own.
         "Drills": Row(["AMQP", "AMQPClient", "Management"], packages: nio.union(["Histogram"])),
         "ManagementClient": Row(["Management"], packages: nio.union(["NIOHTTP1", "NIOSSL", "NIOTLS"])),
-        "ManagementServer": Row(["Access", "Management"], packages: nio.union(["NIOHTTP1"])),
+        "ManagementServer": Row(["Access", "Management", "ServerTLS"], packages: nio.union(["NIOHTTP1"])),
         "Monitor": Row(["Management"]),
         "Moving": Row(["AMQP", "AMQPClient", "Management"], packages: nio),
+        "ServerTLS": Row(["Access"], packages: nio.union(["NIOSSL", "NIOTLS"])),
         "Terminal": Row(["CNcurses"]),
         "warren": Row(
             [
                 "Access", "AMQP", "AMQPClient", "AMQPServer", "Broker", "Console", "Drills", "Journal", "Management",
-                "ManagementClient", "CMalloc", "ManagementServer", "Monitor", "Moving", "Terminal",
+                "ManagementClient", "CMalloc", "ManagementServer", "Monitor", "Moving", "ServerTLS", "Terminal",
             ], packages: ["ArgumentParser", "Logging", "Yams"]),
     ]
 

@@ -1,23 +1,37 @@
 internal import NIOCore
+internal import ServerTLS
 
-/// The AMQP port of a node of a cluster: open while the node serves. On the node's loop only.
+/// A port that belongs to a node of a cluster, open or not.
+struct NodePort: Sendable {
+    let reserved: ReservedPort
+    /// Nil for plain AMQP.
+    let tls: ServerTLS?
+
+    var isEncrypted: Bool { tls != nil }
+    /// "HOST:PORT".
+    var address: String { "\(reserved.host):\(reserved.port)" }
+}
+
+/// An AMQP port of a node of a cluster: open while the node serves. On the node's loop only.
 ///
 /// While the node does not serve, its port is closed: connections are refused at once, and clients go on to the next
 /// node. Accepting and then closing them would look like a faulty broker.
 final class ClusterListener {
-    private let port: ReservedPort
+    private let port: NodePort
     private let eventLoop: any EventLoop
     private var channel: (any NIOCore.Channel)?
     private var isOpening = false
     /// The driver whose connections come in; nil while the port is to be closed.
     private var driver: NodeDriver?
     /// Called after the port was opened or closed, or could not be opened.
-    var changed: (Result<Bool, any Error>) -> Void = { _ in }
+    var changed: () -> Void = {}
+    /// Why the last try to open the port has failed.
+    private(set) var failure: ListenError?
 
     /// Delay before opening a port is tried again.
     private static let retry = TimeAmount.seconds(1)
 
-    init(_ port: ReservedPort, on eventLoop: any EventLoop) {
+    init(_ port: NodePort, on eventLoop: any EventLoop) {
         self.port = port
         self.eventLoop = eventLoop
     }
@@ -35,14 +49,15 @@ final class ClusterListener {
         guard driver == nil, let closing = channel else { return }
         channel = nil
         closing.close(promise: nil)
-        changed(.success(false))
+        changed()
     }
 
     private func open(_ driver: NodeDriver) {
         isOpening = true
-        let (host, number) = (port.host, port.port)
+        let (host, number) = (port.reserved.host, port.reserved.port)
         let bound = NIOLoopBound(self, eventLoop: eventLoop)
-        AMQPListener.bind(host: host, port: number, driver: driver).hop(to: eventLoop).whenComplete { result in
+        AMQPListener.bind(host: host, port: number, tls: port.tls, driver: driver).hop(to: eventLoop).whenComplete {
+            result in
             bound.value.opened(result, for: driver)
         }
     }
@@ -57,9 +72,11 @@ final class ClusterListener {
                 return settle()
             }
             self.channel = channel
-            changed(.success(true))
+            failure = nil
+            changed()
         case .failure(let error):
-            changed(.failure(error))
+            failure = ListenError(host: port.reserved.host, port: port.reserved.port, error)
+            changed()
             let bound = NIOLoopBound(self, eventLoop: eventLoop)
             eventLoop.scheduleTask(in: Self.retry) { bound.value.settle() }
         }

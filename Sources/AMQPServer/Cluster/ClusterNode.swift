@@ -15,15 +15,15 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
         var phase = Phase.dead
         var isServing = false
         var isInMinority = false
-        /// Whether its AMQP port is open.
+        /// Whether all its AMQP ports are open.
         var isListening = false
-        /// Why its port could not be opened.
-        var listenFailure: String?
+        /// Why one of its ports could not be opened.
+        var listenFailure: ListenError?
     }
 
     let number: UInt32
     let name: String
-    let port: ReservedPort
+    let ports: [NodePort]
     let recorder = TimelineRecorder()
     let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let eventLoop: any EventLoop
@@ -34,7 +34,7 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
 
     // Only touched on the loop.
     private var driver: NodeDriver?
-    private let listener: ClusterListener
+    private let listeners: [ClusterListener]
     private var deliveryAlarm: Scheduled<Void>?
 
     /// Called on the loop after `state` was updated, with the old and the new state; not for a pause.
@@ -42,23 +42,26 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
     /// Called once when the disk of its node fails.
     var diskFailed: @Sendable (StorageError) -> Void = { _ in }
 
-    init(_ number: UInt32, name: String, port: ReservedPort, settings: ClusterNodeSettings) {
+    init(_ number: UInt32, name: String, ports: [NodePort], settings: ClusterNodeSettings) {
         self.number = number
         self.name = name
-        self.port = port
+        self.ports = ports
         self.settings = settings
         eventLoop = group.any()
-        listener = ClusterListener(port, on: eventLoop)
-        listener.changed = { [unowned self] result in
-            switch result {
-            case .success(let isOpen):
-                update {
-                    $0.isListening = isOpen
-                    $0.listenFailure = nil
-                }
-            case .failure(let error): update { $0.listenFailure = "\(error)" }
-            }
+        listeners = ports.map { [eventLoop] in ClusterListener($0, on: eventLoop) }
+        for listener in listeners { listener.changed = { [unowned self] in listenersChanged() } }
+    }
+
+    private func listenersChanged() {
+        update {
+            $0.isListening = listeners.allSatisfy(\.isOpen)
+            $0.listenFailure = listeners.compactMap(\.failure).first
         }
+    }
+
+    /// Opens the ports for a driver's node, or closes them with nil.
+    private func listen(for driver: NodeDriver?) {
+        for listener in listeners { listener.serve(driver) }
     }
 
     /// The node's current state.
@@ -129,7 +132,7 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
         let (isServing, isInMinority) = (node.isServing, node.isInMinority)
         let before = view.withLock { $0 }
         guard isServing != before.isServing || isInMinority != before.isInMinority else { return }
-        if isServing != before.isServing { listener.serve(isServing ? driver : nil) }
+        if isServing != before.isServing { listen(for: isServing ? driver : nil) }
         update {
             $0.isServing = isServing
             $0.isInMinority = isInMinority
@@ -139,7 +142,7 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
     /// Crashes the node as `NodeDriver.crash` does, even while it is paused. Returns its files.
     func crash() async -> FileStorage? {
         await onLoop(leavesPause: true) { [self] in
-            listener.serve(nil)
+            listen(for: nil)
             let files = driver?.crash()
             ended()
             return files
@@ -149,7 +152,7 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
     /// Shuts the node down: clients are told, and all writes reach the disk.
     func stop() async throws {
         if state.phase == .paused { await resume() }
-        await onLoop { [self] in listener.serve(nil) }
+        await onLoop { [self] in listen(for: nil) }
         if let driver = await onLoop({ [self] in driver }) { try await driver.stop() }
         await onLoop { [self] in
             driver?.beforeTick = nil

@@ -10,8 +10,10 @@ public struct ClusterOptions: Sendable {
     public var nodes: Int
     /// Address to listen on.
     public var host: String
-    /// AMQP port of the first node; node `k` has this one plus `k - 1`. 0 means any free one for each.
-    public var port: Int
+    /// AMQP port of the first node; node `k` has this one plus `k - 1`. 0 means any free one for each, nil none.
+    public var port: Int?
+    /// Likewise the first node's port for AMQP over TLS.
+    public var amqps: AMQPSPort?
     /// Holds a directory with the durable state of each node. Nil for a temporary one that is removed at the end; even
     /// there, synced data survives the crash of a node.
     public var data: DataOptions?
@@ -20,17 +22,32 @@ public struct ClusterOptions: Sendable {
 
     /// Three nodes on free ports of this machine, in a temporary directory, unless told otherwise.
     public init(
-        nodes: Int = 3, host: String = "127.0.0.1", port: Int = 0, data: DataOptions? = nil, allowsFaults: Bool = false
+        nodes: Int = 3, host: String = "127.0.0.1", port: Int? = 0, amqps: AMQPSPort? = nil, data: DataOptions? = nil,
+        allowsFaults: Bool = false
     ) {
         self.nodes = nodes
         self.host = host
         self.port = port
+        self.amqps = amqps
         self.data = data
         self.allowsFaults = allowsFaults
     }
 
     /// The names of the nodes, in order.
     public var names: [String] { (1...nodes).map { "warren\($0)@localhost" } }
+}
+
+extension ClusterOptions {
+    /// Reserves the ports of the node with this index from 0. Throws `ListenError` if one is taken.
+    func reservePorts(of place: Int) throws -> [NodePort] {
+        func reserve(_ first: Int) throws -> ReservedPort {
+            try ReservedPort(host: host, port: first == 0 ? 0 : first + place)
+        }
+        var ports: [NodePort] = []
+        if let port { ports.append(NodePort(reserved: try reserve(port), tls: nil)) }
+        if let amqps { ports.append(NodePort(reserved: try reserve(amqps.number), tls: amqps.tls)) }
+        return ports
+    }
 }
 
 /// Settings that all nodes of a cluster share.

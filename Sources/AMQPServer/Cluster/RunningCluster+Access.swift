@@ -10,7 +10,11 @@ extension RunningCluster: ClusterAccess {
             return ClusterMemberAccess(
                 name: node.name, loop: node, isReachable: state.phase == .running,
                 listeners: state.isListening
-                    ? [Listener(node: node.name, protocol: "amqp", ipAddress: node.port.host, port: node.port.port)]
+                    ? node.ports.map {
+                        Listener(
+                            node: node.name, protocol: AMQPListener.protocolName(isEncrypted: $0.isEncrypted),
+                            ipAddress: $0.reserved.host, port: $0.reserved.port)
+                    }
                     : [])
         }
     }

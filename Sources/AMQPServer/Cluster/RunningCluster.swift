@@ -59,9 +59,8 @@ public final class RunningCluster: Sendable {
             let settings = ClusterNodeSettings(
                 template: template, names: options.names, directory: directory, data: data)
             nodes = try options.names.enumerated().map { place, name in
-                let port = try ReservedPort(
-                    host: options.host, port: options.port == 0 ? 0 : options.port + place)
-                return ClusterNode(UInt32(place + 1), name: name, port: port, settings: settings)
+                ClusterNode(
+                    UInt32(place + 1), name: name, ports: try options.reservePorts(of: place), settings: settings)
             }
         } catch {
             temporary?.remove()
@@ -84,6 +83,7 @@ public final class RunningCluster: Sendable {
         progress: @escaping @Sendable (DataDirectory.Progress) -> Void = { _ in }
     ) async throws -> RunningCluster {
         precondition((2...ClusterOptions.nodesMax).contains(options.nodes), "a cluster has 2 to 7 nodes")
+        precondition(options.port != nil || options.amqps != nil, "a cluster has a port, with TLS or without")
         let cluster = try RunningCluster(options, template, trouble: trouble)
         do {
             for node in cluster.nodes {
@@ -101,11 +101,11 @@ public final class RunningCluster: Sendable {
             }
         }
         if let failed = cluster.nodes.first(where: { !$0.state.isListening }) {
-            let reason = failed.state.listenFailure ?? "the node has ended: its disk has failed"
+            let (failure, port) = (failed.state.listenFailure, failed.ports[0].reserved)
             try? await cluster.stop()
-            throw ListenError(
-                host: failed.port.host, port: failed.port.port, isTaken: failed.state.listenFailure != nil,
-                reason: reason)
+            throw failure
+                ?? ListenError(
+                    host: port.host, port: port.port, isTaken: false, reason: "the node has ended: its disk has failed")
         }
         do {
             try cluster.directory.noteBeginning()
@@ -176,7 +176,10 @@ public final class RunningCluster: Sendable {
     // MARK: Addresses and endpoints
 
     /// Where AMQP clients connect, as "HOST:PORT", node by node. A port is closed while its node does not serve.
-    public var amqpAddresses: [String] { nodes.map { "\($0.port.host):\($0.port.port)" } }
+    public var amqpAddresses: [String] { nodes.flatMap(\.ports).filter { !$0.isEncrypted }.map(\.address) }
+
+    /// Likewise where they connect with TLS.
+    public var amqpsAddresses: [String] { nodes.flatMap(\.ports).filter(\.isEncrypted).map(\.address) }
 
     /// The names of the nodes, in order.
     public var names: [String] { options.names }

@@ -1,0 +1,71 @@
+/// The subject or the issuer of a certificate (RFC 5280 §4.1.2.4). SwiftNIO SSL verifies certificates, but does not
+/// tell their names.
+struct DistinguishedName {
+    private struct Attribute {
+        /// An object identifier with dots.
+        let type: String
+        let value: DERElement
+    }
+
+    /// The relative names in the order of the certificate; each is a set of attributes.
+    private let parts: [[Attribute]]
+
+    /// The names in a certificate (RFC 5280 §4.1).
+    static func names(ofCertificate bytes: [UInt8]) throws -> (issuer: DistinguishedName, subject: DistinguishedName) {
+        guard let certificate = try DERElement.all(in: bytes[...]).first else { throw DERElement.Malformed() }
+        // The version may be left out. Then come serial number, algorithm, issuer, validity, subject and key.
+        let fields = try certificate.parts(least: 1)[0].parts(least: 6)
+        let first = fields[0].tag == 0xA0 ? 1 : 0
+        return (try DistinguishedName(fields[first + 2]), try DistinguishedName(fields[first + 4]))
+    }
+
+    init(_ name: DERElement) throws {
+        parts = try name.parts().map { set in
+            try set.parts(least: 1).map { attribute in
+                let pair = try attribute.parts(least: 2)
+                return Attribute(type: try pair[0].objectIdentifier(), value: pair[1])
+            }
+        }
+    }
+
+    /// The name as in RFC 4514, the last part first: "CN=orders,O=Example". Where the RFC leaves a choice, the text is
+    /// that of RabbitMQ 3.10, so that its users keep their names.
+    var text: String {
+        parts.reversed().map { attributes in
+            attributes.map { "\(Self.labels[$0.type] ?? $0.type)=\(Self.escaped($0.value))" }.joined(separator: "+")
+        }.joined(separator: ",")
+    }
+
+    /// The common names, joined by commas as in RabbitMQ; nil if there is none, or if one is no text.
+    var commonName: String? {
+        let values = parts.joined().filter { Self.labels[$0.type] == "CN" }.map(\.value.text)
+        guard !values.isEmpty, !values.contains(nil) else { return nil }
+        return values.compactMap { $0 }.joined(separator: ",")
+    }
+
+    /// Other types are written as numbers, even the street (2.5.4.9).
+    private static let labels = [
+        "2.5.4.3": "CN", "2.5.4.4": "SN", "2.5.4.5": "SERIALNUMBER", "2.5.4.6": "C", "2.5.4.7": "L", "2.5.4.8": "ST",
+        "2.5.4.10": "O", "2.5.4.11": "OU", "2.5.4.12": "TITLE", "2.5.4.42": "GIVENNAME", "2.5.4.43": "INITIALS",
+        "2.5.4.44": "GENERATIONQUALIFIER", "2.5.4.65": "PSEUDONYM", "0.9.2342.19200300.100.1.1": "UID",
+        "0.9.2342.19200300.100.1.25": "DC", "1.2.840.113549.1.9.1": "EMAILADDRESS",
+    ]
+
+    /// RFC 4514 §2.4. Without the escapes, a value could pass for several attributes.
+    private static func escaped(_ value: DERElement) -> String {
+        guard let text = value.text else { return "#" + value.whole.map(hex).joined() }
+        let last = text.utf8.count - 1
+        return text.utf8.enumerated().map { place, byte in
+            guard (UInt8(ascii: " ")..<UInt8(ascii: "~")).contains(byte) else { return "\\" + hex(byte) }
+            let character = Character(Unicode.Scalar(byte))
+            let isSpecial =
+                #""+,;<>\"#.contains(character) || character == "#" && place == 0
+                || character == " " && (place == 0 || place == last)
+            return isSpecial ? "\\\(character)" : "\(character)"
+        }.joined()
+    }
+
+    private static func hex(_ byte: UInt8) -> String {
+        (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
+    }
+}

@@ -1,0 +1,31 @@
+import Dispatch
+import Logging
+import ServerTLS
+
+#if canImport(Glibc)
+    import Glibc
+#elseif canImport(Musl)
+    import Musl
+#else
+    import Darwin
+#endif
+
+/// While it exists, SIGHUP reads the TLS files again instead of ending the process.
+final class ReloadSignal {
+    private let source = DispatchSource.makeSignalSource(signal: SIGHUP, queue: DispatchQueue(label: "warren.reload"))
+
+    init(_ tls: ServerTLS, log: EventLog) {
+        signal(SIGHUP, SIG_IGN)
+        source.setEventHandler { @Sendable in
+            do {
+                try tls.reload()
+                log.tell(.info, "tls: read the files again; the certificate is valid until \(tls.expiry.text)")
+            } catch {
+                log.tell(.error, "tls: keeps the old certificate, key and authorities: \(error)")
+            }
+        }
+        source.resume()
+    }
+
+    deinit { source.cancel() }
+}

@@ -1,0 +1,100 @@
+import ArgumentParser
+import Broker
+import Logging
+import ServerTLS
+
+/// The options that give a broker ports with TLS.
+struct TLSArguments: ParsableArguments {
+    @Option(
+        name: .customLong("tls-certificate"),
+        help: ArgumentHelp(
+            "Open ports for AMQPS and HTTPS with this certificate (PEM; intermediate ones behind it).",
+            valueName: "file"))
+    var certificate: String?
+
+    @Option(name: .customLong("tls-key"), help: ArgumentHelp("The private key of that certificate.", valueName: "file"))
+    var key: String?
+
+    @Option(
+        name: .customLong("tls-passphrase-file"),
+        help: ArgumentHelp("A file whose first line is the passphrase of an encrypted key.", valueName: "file"))
+    var passphraseFile: String?
+
+    @Option(
+        name: .customLong("tls-authorities"),
+        help: ArgumentHelp("Ask clients for a certificate that one of these authorities has signed.", valueName: "file")
+    )
+    var authorities: String?
+
+    @Flag(name: .customLong("tls-require-certificate"), help: "Refuse TLS clients that show no certificate.")
+    var requiresCertificate = false
+
+    @Option(
+        name: .customLong("tls-login"),
+        help: ArgumentHelp(
+            "The part of a client's certificate that names its user for SASL EXTERNAL; by default the first of these.",
+            valueName: "part"))
+    var login: LoginOption?
+
+    @Option(
+        name: .customLong("amqps-port"),
+        help: ArgumentHelp("As --amqp-port, with TLS; by default 5671.", valueName: "port"))
+    var amqpsPort: Int?
+
+    @Option(
+        name: .customLong("https-port"),
+        help: ArgumentHelp("As --http-port, with TLS; by default 15671.", valueName: "port"))
+    var httpsPort: Int?
+
+    func validate() throws {
+        if (certificate == nil) != (key == nil) {
+            throw ValidationError("--tls-certificate and --tls-key belong together")
+        }
+        let needCertificate = [
+            ("--tls-passphrase-file", passphraseFile != nil), ("--tls-authorities", authorities != nil),
+            ("--amqps-port", amqpsPort != nil), ("--https-port", httpsPort != nil),
+        ]
+        for (name, isGiven) in needCertificate where isGiven && certificate == nil {
+            throw ValidationError("\(name) needs --tls-certificate and --tls-key")
+        }
+        for (name, isGiven) in [("--tls-require-certificate", requiresCertificate), ("--tls-login", login != nil)]
+        where isGiven && authorities == nil {
+            throw ValidationError("\(name) needs --tls-authorities, which says who may sign the clients' certificates")
+        }
+    }
+
+    /// Reads the files; nil without TLS. Failed handshakes go to the log, if there is one.
+    func load(_ log: EventLog?) throws -> ServerTLS? {
+        guard let certificate, let key else { return nil }
+        let clients = authorities.map {
+            TLSOptions.Clients(
+                authorities: $0, needCertificate: requiresCertificate, login: login?.part ?? .distinguishedName)
+        }
+        let options = TLSOptions(certificate: certificate, key: key, passphraseFile: passphraseFile, clients: clients)
+        let tls: ServerTLS
+        do {
+            tls = try ServerTLS(options) { log?.note(.connectionClosed(user: "", address: $0, reason: $1), of: "tls") }
+        } catch {
+            throw Failure(error.description, .usage)
+        }
+        if tls.expiry.isOver {
+            log?.tell(.error, "tls: the certificate in \(certificate) has expired at \(tls.expiry.text)")
+        }
+        return tls
+    }
+}
+
+/// The values of `--tls-login`.
+enum LoginOption: String, ExpressibleByArgument, CaseIterable {
+    case distinguishedName = "distinguished-name"
+    case commonName = "common-name"
+    case off
+
+    var part: TLSOptions.Login {
+        switch self {
+        case .distinguishedName: .distinguishedName
+        case .commonName: .commonName
+        case .off: .off
+        }
+    }
+}
