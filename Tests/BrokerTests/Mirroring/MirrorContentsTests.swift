@@ -48,7 +48,7 @@ struct MirrorContentsTests {
                             sequence: 1 + number * step, record: record, bodyBytes: 1, flags: 0,
                             expiry: QueueEntry.never))
                 }
-                let ranges = queue.returned.sequenceRuns
+                let ranges = queue.sorted.sequenceRuns
                 return ContinuousClock().measure { for range in ranges { queue.endCopies(in: range) } }
             }
             #expect(queue.readyCount == 1)

@@ -394,7 +394,7 @@ struct DurabilityTests {
         #expect(messages.end(4...4).isEmpty && !messages.expects(8), "a later purge of messages that were requeued")
         var remaining: [UInt64] = []
         messages.takeRemaining { remaining.append($0.sequence) }
-        #expect(remaining == [1, 5, 9] && messages.lastSequence == 9)
+        #expect(remaining == [1, 5, 9] && messages.lastArrival == 9)
     }
 
     @Test("damage is refused; what is whole is saved when that is asked for, and the next start finds no damage")
