@@ -32,7 +32,7 @@ struct TLSArguments: ParsableArguments {
     @Option(
         name: .customLong("tls-login"),
         help: ArgumentHelp(
-            "The part of a client's certificate that names its user for SASL EXTERNAL; by default the first of these.",
+            "Offer SASL EXTERNAL: the part of a client's certificate that names its user; off by default.",
             valueName: "part"))
     var login: LoginOption?
 
@@ -68,7 +68,7 @@ struct TLSArguments: ParsableArguments {
         guard let certificate, let key else { return nil }
         let clients = authorities.map {
             TLSOptions.Clients(
-                authorities: $0, needCertificate: requiresCertificate, login: login?.part ?? .distinguishedName)
+                authorities: $0, needCertificate: requiresCertificate, login: login?.part ?? .off)
         }
         let options = TLSOptions(certificate: certificate, key: key, passphraseFile: passphraseFile, clients: clients)
         let tls: ServerTLS

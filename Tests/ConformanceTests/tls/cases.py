@@ -143,7 +143,8 @@ class Identity(Served):
     def test_the_subject_of_a_certificate_names_the_user(self):
         self.files.make("guest", "/CN=guest")
         self.files.make("commas", "/CN=alice,O=Example,C=DE")
-        self.serve(*SERVER, *AUTHORITIES, *TLS_ONLY, "--user", ALICE, "--password-file", "password")
+        self.serve(*SERVER, *AUTHORITIES, *TLS_ONLY, "--user", ALICE, "--password-file", "password",
+                   "--tls-login", "distinguished-name")
         self.assertEqual([self.offers_external(each) for each in ("alice", None)], [True, False])
         with self.pika("alice", external=True):
             self.assertEqual(self.logins(), [(ALICE, "EXTERNAL")])
@@ -160,7 +161,7 @@ class Identity(Served):
         with self.pika("alice", external=True):
             self.assertEqual(self.logins(), [("alice", "EXTERNAL")])
         self.assertFalse(self.offers_external("nameless"))
-        self.serve(*SERVER, *AUTHORITIES, *TLS_ONLY, *user, "--tls-login", "off")
+        self.serve(*SERVER, *AUTHORITIES, *TLS_ONLY, *user)
         self.assertFalse(self.offers_external("alice"))
 
     def test_a_bad_certificate_is_refused_even_where_none_is_needed(self):
