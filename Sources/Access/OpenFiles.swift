@@ -33,6 +33,21 @@ public enum OpenFiles {
         return rlim_t(descriptor) < limit.rlim_cur - reserve(of: limit.rlim_cur)
     }
 
+    /// Most descriptors of the process, and how many of them connections may take; nil if the system does not say.
+    public static var most: (files: Int, sockets: Int)? {
+        limits.map { (Int(clamping: $0.rlim_cur), Int(clamping: $0.rlim_cur - reserve(of: $0.rlim_cur))) }
+    }
+
+    /// How many descriptors are open; nil if the system does not list them. O(n).
+    public static var count: Int? {
+        guard let folder = opendir("/dev/fd") else { return nil }
+        defer { closedir(folder) }
+        var entries = 0
+        while readdir(folder) != nil { entries += 1 }
+        // Without ".", ".." and the descriptor of this listing.
+        return entries - 3
+    }
+
     /// How many descriptors connections leave free: some for each node of a cluster in this process, never more than
     /// half.
     static func reserve(of limit: rlim_t) -> rlim_t { min(max(128, limit / 16), limit / 2) }

@@ -10,6 +10,14 @@ import Testing
             return queue
         }
 
+    @Test("an expression from the network is refused if it would take too long for so many names")
+    func costlyExpression() throws {
+        let expression = try NameExpression("a{500}")
+        let names = [String](repeating: String(repeating: "b", count: 255), count: 2_000)
+        #expect(try expression.filter(Array(names.prefix(2)), name: { $0 }).isEmpty)
+        #expect(throws: EndpointError.self) { try expression.filter(names, name: { $0 }) }
+    }
+
     @Test("a descending sort puts the largest first, ties by identity, and what is not provided last")
     func sorting() throws {
         let down = QueuePageRequest(sort: .messagesReady, descending: true)

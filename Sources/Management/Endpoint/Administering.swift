@@ -92,6 +92,8 @@ public struct QueueSettings: Hashable, Sendable {
     public var autoDelete: Bool
     /// Its arguments, `x-queue-type` among them.
     public var arguments: [String: JSONValue]
+    /// The node that declares it, as if the client were connected there; `nil` for the endpoint's own.
+    public var node: String?
 
     /// Its type, kept as the argument `x-queue-type`; `nil` leaves the choice to the broker (classic by default).
     public var type: String? {

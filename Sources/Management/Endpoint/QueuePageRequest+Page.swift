@@ -27,6 +27,7 @@ extension QueuePageRequest {
             let wanted = nameFilter.lowercased()
             return positions.filter { name($0).lowercased().contains(wanted) }
         }
+        if isRegexBounded { return try NameExpression(nameFilter).filter(positions, name: name) }
         guard let expression = try? Regex(nameFilter).ignoresCase() else {
             throw .refused("the name filter", reason: "'\(nameFilter)' is not a regular expression")
         }

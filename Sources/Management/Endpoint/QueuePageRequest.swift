@@ -12,6 +12,8 @@ public struct QueuePageRequest: Hashable, Sendable {
     public var nameFilter: String
     /// Whether the filter is a regular expression.
     public var usesRegex: Bool
+    /// Whether the expression is read as a ``NameExpression``. Set it for one that comes from the network.
+    public var isRegexBounded = false
     /// Only this vhost; `nil` means all that the user may see.
     public var vhost: String?
     /// False asks for names, states and depths only, where the endpoint can do so.

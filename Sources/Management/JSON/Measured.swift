@@ -27,8 +27,12 @@ public struct Measured: Hashable, Sendable {
 }
 
 /// `{"rate": 0.2}`, the part of a `…_details` object that matters here.
-private struct RateDetails: Codable {
-    var rate: Double?
+public struct RateDetails: Hashable, Sendable, Codable {
+    /// Change per second.
+    public var rate: Double?
+
+    /// A change per second.
+    public init(rate: Double?) { self.rate = rate }
 }
 
 extension KeyedDecodingContainer where Key == FieldName {

@@ -27,6 +27,10 @@ public struct NodeInfo: Hashable, Sendable, Codable {
     public var fdTotal: Int?
     /// Sockets in use.
     public var socketsUsed: Int?
+    /// Most sockets that clients may open.
+    public var socketsTotal: Int?
+    /// The number of its process in the operating system.
+    public var processID: String?
     /// Processes (Erlang) waiting to run.
     public var runQueue: Int?
     /// Logical processors.
@@ -55,6 +59,8 @@ public struct NodeInfo: Hashable, Sendable, Codable {
         case fdUsed = "fd_used"
         case fdTotal = "fd_total"
         case socketsUsed = "sockets_used"
+        case socketsTotal = "sockets_total"
+        case processID = "os_pid"
         case runQueue = "run_queue"
         case beingDrained = "being_drained"
     }
@@ -74,6 +80,8 @@ public struct NodeInfo: Hashable, Sendable, Codable {
         fdUsed = container.count(.fdUsed)
         fdTotal = container.count(.fdTotal)
         socketsUsed = container.count(.socketsUsed)
+        socketsTotal = container.count(.socketsTotal)
+        processID = container.text(.processID)
         runQueue = container.count(.runQueue)
         processors = container.count(.processors)
         uptime = container.count(.uptime)

@@ -36,6 +36,16 @@ public struct QueueInfo: Hashable, Sendable, Codable {
     public var messagesUnacknowledged: Int?
     /// The bodies' size, bytes.
     public var messageBytes: Int?
+    /// The size of the bodies of the ready messages, bytes.
+    public var messageBytesReady: Int?
+    /// The size of the bodies of the unacknowledged messages, bytes.
+    public var messageBytesUnacknowledged: Int?
+    /// How quickly `messages` changes.
+    public var messagesDetails: RateDetails?
+    /// How quickly `messagesReady` changes.
+    public var messagesReadyDetails: RateDetails?
+    /// How quickly `messagesUnacknowledged` changes.
+    public var messagesUnacknowledgedDetails: RateDetails?
     /// Consumers attached.
     public var consumers: Int?
     /// Memory of the queue's process, bytes.
@@ -81,6 +91,11 @@ public struct QueueInfo: Hashable, Sendable, Codable {
         case messagesReady = "messages_ready"
         case messagesUnacknowledged = "messages_unacknowledged"
         case messageBytes = "message_bytes"
+        case messageBytesReady = "message_bytes_ready"
+        case messageBytesUnacknowledged = "message_bytes_unacknowledged"
+        case messagesDetails = "messages_details"
+        case messagesReadyDetails = "messages_ready_details"
+        case messagesUnacknowledgedDetails = "messages_unacknowledged_details"
         case consumerUtilisation = "consumer_utilisation"
         case effectivePolicyDefinition = "effective_policy_definition"
         case operatorPolicy = "operator_policy"
@@ -111,6 +126,11 @@ public struct QueueInfo: Hashable, Sendable, Codable {
         messagesReady = container.count(.messagesReady)
         messagesUnacknowledged = container.count(.messagesUnacknowledged)
         messageBytes = container.count(.messageBytes)
+        messageBytesReady = container.count(.messageBytesReady)
+        messageBytesUnacknowledged = container.count(.messageBytesUnacknowledged)
+        messagesDetails = container.lenient(.messagesDetails)
+        messagesReadyDetails = container.lenient(.messagesReadyDetails)
+        messagesUnacknowledgedDetails = container.lenient(.messagesUnacknowledgedDetails)
         consumers = container.count(.consumers)
         memory = container.count(.memory)
         consumerUtilisation = container.lenient(.consumerUtilisation)

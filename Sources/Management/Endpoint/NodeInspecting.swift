@@ -1,0 +1,77 @@
+/// An endpoint in the process of its node. Health checks and metrics are about this one node, not about its cluster.
+///
+/// Every call throws ``EndpointError/unreachable(_:reason:)`` if the node has stopped.
+public protocol NodeInspecting: Sendable {
+    /// Whether the node takes clients.
+    func condition() async throws(EndpointError) -> NodeCondition
+
+    /// The node's figures. Those of its queues and of its clients are read only if they are asked for.
+    func figures(ofQueues: Bool, ofClients: Bool) async throws(EndpointError) -> NodeFigures
+}
+
+/// Whether a node takes clients.
+public struct NodeCondition: Hashable, Sendable {
+    /// The node's name.
+    public var name: String
+    /// False while a member of a cluster has no majority or has not caught up, and after a failure of the disk.
+    public var isServing: Bool
+    /// Whether it has as many connections as it may have.
+    public var isAtConnectionLimit: Bool
+
+    /// A node's condition.
+    public init(name: String, isServing: Bool, isAtConnectionLimit: Bool) {
+        self.name = name
+        self.isServing = isServing
+        self.isAtConnectionLimit = isAtConnectionLimit
+    }
+}
+
+/// The figures of one node. Each queue and each client counts on one node only, so the sum over all nodes is that of the
+/// cluster.
+public struct NodeFigures: Sendable {
+    /// The figures of a queue: a small part of its ``QueueInfo``, and much quicker to make.
+    public struct Queue: Sendable {
+        /// Its identity.
+        public var id: QueueID
+        /// Messages that wait for a consumer.
+        public var ready = 0
+        /// Messages delivered and not yet acknowledged.
+        public var unacked = 0
+        /// Size of the bodies of the ready messages, bytes.
+        public var readyBytes = 0
+        /// Size of the bodies of the unacknowledged messages, bytes.
+        public var unackedBytes = 0
+        /// Consumers attached.
+        public var consumers = 0
+        /// Memory of the queue's entries, bytes.
+        public var memory = 0
+        /// Messages published into it.
+        public var published = 0
+
+        /// An empty queue.
+        public init(_ id: QueueID) { self.id = id }
+    }
+
+    /// Names, versions, and the message counts and totals of the node's own clients. Without totals of queues.
+    public var overview: Overview
+    /// Memory, disk and alarms.
+    public var node: NodeInfo
+    /// Client connections accepted since the node started.
+    public var connectionsOpened = 0
+    /// Channels that clients have opened since the node started.
+    public var channelsOpened = 0
+    /// The queues that live on the node, or that it leads.
+    public var queues: [Queue] = []
+    /// Its members of quorum queues, followers too.
+    public var replicas: [(queue: QueueID, status: ReplicaStatus)] = []
+    /// Its client connections.
+    public var connections: [ConnectionInfo] = []
+    /// The channels of its clients.
+    public var channels: [ChannelInfo] = []
+
+    /// The figures of a node without queues and clients.
+    public init(overview: Overview, node: NodeInfo) {
+        self.overview = overview
+        self.node = node
+    }
+}
