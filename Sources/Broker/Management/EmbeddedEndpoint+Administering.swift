@@ -74,8 +74,8 @@ extension EmbeddedEndpoint {
         return resource
     }
 
-    /// Publishes one message; returns whether it was routed to any queue. Throws `EndpointError.refused` if a full
-    /// quorum queue, or a full classic queue on this node, refuses it.
+    /// Publishes one message; returns whether it was routed to any queue. Throws `EndpointError.refused` if a queue
+    /// refuses it.
     public func publish(
         _ message: OutgoingMessage, vhost: String, exchange: String
     ) async throws(EndpointError) -> Bool {

@@ -28,8 +28,8 @@ struct EncodedMessage: Sendable {
 }
 
 extension Node {
-    /// Publishes for the control plane, like a client without confirms. Calls `completed` on the loop once all target
-    /// queues have the message, with whether there are any.
+    /// Publishes for the control plane, like a client. Calls `completed` on the loop once all target queues have the
+    /// message, with whether there are any; or with an error if one of them refuses it.
     func publish(
         _ message: EncodedMessage, vhost: String, exchange: String, about resource: String,
         _ completed: @escaping (Result<Bool, EndpointError>) -> Void
@@ -40,12 +40,7 @@ extension Node {
         } catch {
             return completed(.failure(error))
         }
-        // A home answers only about a queue that is not exclusive.
-        let asked = queues.receivers.compactMap { receiver -> Receiver? in
-            guard case .home(_, let queues) = receiver else { return receiver }
-            let open = queues.first { $0.settings.exclusiveOwner == nil }
-            return open?.relayed.map { .home($0, queues) }
-        }
+        let asked = queues.receivers
         guard !asked.isEmpty else { return completed(.success(!queues.isEmpty)) }
         var waiting = asked.count
         var failure: EndpointError?
@@ -65,7 +60,8 @@ extension Node {
                 quorum.answerWhenPublished(number)
             case .home(let relayed, _):
                 let number = awaitAnswer { answer in
-                    if case .failed(let exception) = answer { ended(exception.text) } else { ended(nil) }
+                    guard case .failed(let exception) = answer else { return ended(nil) }
+                    ended(exception.code == .preconditionFailed ? exception.explanation : exception.text)
                 }
                 relayed.answerWhenPublished(number)
             }

@@ -83,7 +83,7 @@ struct MirrorMoveTests {
         var results: [Result<Bool, EndpointError>] = []
         try cluster.node(far).publish(message, vhost: "/", exchange: "", about: "the exchange") { results.append($0) }
         cluster.run { !results.isEmpty }
-        #expect(results == [.failure(.refused("the exchange", reason: "NOT_FOUND - no queue 'm' in vhost '/'"))])
+        #expect(results == [.failure(.refused("the exchange", reason: ProtocolException.queueIsFull.explanation))])
     }
 
     @Test("a consumer that starts while the lead goes away and comes back gets messages")

@@ -27,6 +27,23 @@ struct ControlPublishTests {
         #expect(results == [.success(true), .failure(refusal)])
     }
 
+    @Test("a message that a full queue on another node refuses is not reported as routed")
+    func refusedElsewhere() throws {
+        let cluster = try TestCluster.mirroring()
+        let client = try cluster.client(1)
+        let arguments: FieldTable = ["x-max-length": .int64(1), "x-overflow": .string("reject-publish")]
+        client.send(QueueDeclare(queue: "q", durable: true, arguments: arguments), 1)
+        let far = try cluster.node(3)
+        #expect(cluster.run { far.virtualHosts["/"]?.queuesByName["q"]?.relayed != nil })
+        let message = try EncodedMessage(
+            OutgoingMessage(routingKey: "q", payload: [1]), exchange: "", about: "the exchange")
+        var results: [Result<Bool, EndpointError>] = []
+        for _ in 0..<2 { far.publish(message, vhost: "/", exchange: "", about: "the exchange") { results.append($0) } }
+        cluster.run { results.count == 2 }
+        let refusal = EndpointError.refused("the exchange", reason: ProtocolException.queueIsFull.explanation)
+        #expect(results.count == 2 && results.contains(.success(true)) && results.contains(.failure(refusal)))
+    }
+
     @Test("a message that the leader of its queue has not got when it crashes is not reported as routed")
     func lostWithLeader() throws {
         let cluster = try TestCluster.mirroring()

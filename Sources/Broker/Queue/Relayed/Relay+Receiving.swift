@@ -142,6 +142,7 @@ extension Relay {
     }
 
     private func confirmed(_ tag: UInt64, multiple: Bool, isRefused: Bool, on channel: RelayChannel) {
+        guard channel.client != nil else { return answer(channel, isRefused ? .failed(.queueIsFull) : .done) }
         let numbers = channel.confirmed(tag, multiple: multiple)
         let watched = channel.watchedQueues(of: numbers)
         guard !numbers.isEmpty, let client = channel.client.flatMap(node.channel), client.phase == .open else {

@@ -38,7 +38,6 @@ final class Relay {
     /// By their numbers on the relay.
     private(set) var channels: [UInt16: RelayChannel] = [:]
     private var byClient: [ChannelReference: RelayChannel] = [:]
-    private var publishing: RelayChannel?
     private var deliveries = Deque<Delivery>()
     /// The metadata index that the home must have applied before it reads what is sent.
     private var neededIndex: UInt64 = 0
@@ -88,14 +87,6 @@ final class Relay {
 
     /// Opens a channel that belongs to no client, for one request of the control plane or for a `TransactionOutbox`.
     func openForControl() -> RelayChannel { open(preferring: 1, for: nil, lastEarlierTag: 0) }
-
-    /// The channel for messages that the node itself publishes.
-    func channelForPublishing() -> RelayChannel {
-        if let known = publishing, channels[known.number] === known, !known.isClosing { return known }
-        let channel = open(preferring: 1, for: nil, lastEarlierTag: 0)
-        publishing = channel
-        return channel
-    }
 
     private func open(
         preferring number: UInt16, for reference: ChannelReference?, lastEarlierTag: UInt64

@@ -14,6 +14,8 @@ final class RelayedQueue {
     var copy: ClassicQueue?
     /// Ready messages, as last reported.
     private(set) var readyCount = 0
+    /// The channel of the message that the node itself has just published, until `answerWhenPublished` takes it.
+    private var publishing: RelayChannel?
 
     init(_ queue: Queue, on home: UInt32, copy: ClassicQueue?) {
         self.queue = queue
@@ -76,10 +78,15 @@ final class RelayedQueue {
         relay.noteUse(of: inner)
     }
 
-    /// Publishes a message of the node itself. Without a confirm, the node does not learn whether the home took it.
+    /// Publishes a message of the node itself. It gets a channel of its own, so that the one confirm is its answer.
     private func publish(_ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue]) {
-        guard let relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: home) else { return }
-        let inner = relay.channelForPublishing()
+        // A home that does not confirm must not use up the numbers of channels.
+        guard let relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: home),
+            relay.channels.count < Limits.relayChannels
+        else { return }
+        let inner = relay.openForControl()
+        publishing = inner
+        relay.send(ConfirmSelect(noWait: true), on: inner)
         for queue in queues { relay.needs(queue) }
         node.store.memory.retain(record)
         relay.outbox.append(record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: inner.number)
@@ -92,10 +99,10 @@ final class RelayedQueue {
         return true
     }
 
-    /// Answers a request of the control plane when the message that the node has just published is in the queue: the
-    /// home answers requests in order with publishes. No other home is asked, because it may lack the message.
+    /// Answers a request of the control plane when the home has confirmed or refused the message that the node has just
+    /// published. No other home is asked, because it may lack the message.
     func answerWhenPublished(_ request: UInt64) {
-        guard let relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: home) else {
+        guard let inner = publishing.take() else {
             let failure = Answer.failed(downException)
             return node.later(
                 .control { node in
@@ -103,10 +110,7 @@ final class RelayedQueue {
                     return true
                 })
         }
-        let inner = relay.openForControl()
-        relay.needs(queue)
         inner.question = RelayChannel.Question(queue: queue, relayed: self, origin: .control(request))
-        relay.send(QueueDeclare(queue: queue.name, passive: true), on: inner)
     }
 
     // MARK: Consumers
