@@ -3,7 +3,8 @@ extension MirrorLeader {
     /// The changes to request now.
     func wanted(at time: UInt64) -> [MirrorChange] {
         guard let mirroring else { return [] }
-        if queue.mirrorPolicy?.synchronisesAutomatically == true { beginSync() }
+        if !sessions.contains(where: \.isBehind) { isSyncAsked = false }
+        if wantsSync { beginSync() }
         var kinds: [MirrorChange.Kind] = []
         for home in mirroring.mirrors where isGone(home.node, at: time) { kinds.append(.lost(home.node)) }
         for mirror in mirroring.unsynchronised where !isHoldingBackMirrors {
@@ -41,7 +42,7 @@ extension MirrorLeader {
         sessions.contains { session in
             // A mirror may come up, may stay silent, or may be copied to later.
             session.phase == .waiting || session.isCounted && session.silentSince != nil
-                || (session.isBehind && queue.mirrorPolicy?.synchronisesAutomatically == true)
+                || (session.isBehind && wantsSync)
         }
     }
 

@@ -61,6 +61,8 @@ final class MirrorLeader {
     private var ended: [UInt64] = []
     private var delivered: UInt64 = 0
     var hasDelivered = false
+    /// Whether an operator has asked to synchronise the mirrors, and some still lack messages.
+    var isSyncAsked = false
     private var isNoted = false
 
     init(_ classic: ClassicQueue, _ mirroring: QueueMirroring, in mirrors: Mirrors) {
