@@ -177,6 +177,7 @@ public final class Connection {
         }
         failingMethod = nil
         openings += 1
+        if !isRelay { node.channelsOpened += 1 }
         let channel = Channel(number: frame.channel, opening: openings, connection: self)
         channels[frame.channel] = channel
         latest = channel

@@ -88,8 +88,12 @@ public struct EmbeddedEndpoint: Inspecting, Administering {
         let definition = QueueDefinition(
             isDurable: settings.durable, isAutoDelete: settings.autoDelete,
             arguments: try FieldTable(settings.arguments, about: resource))
+        let other = settings.node.flatMap(reachableLoop)
+        if let node = settings.node, node != address, other == nil {
+            throw .refused(resource, reason: "Node \(node) could not be contacted")
+        }
         _ = try await carryOut(
-            .declareQueue(name: name, settings: definition, passive: false), in: vhost, about: resource)
+            .declareQueue(name: name, settings: definition, passive: false), in: vhost, about: resource, on: other)
     }
 
     /// Deletes a queue with its messages. Throws `EndpointError.refused` with the engine's words.

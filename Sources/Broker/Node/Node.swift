@@ -72,6 +72,9 @@ public final class Node {
 
     var connections: [ConnectionID: Connection] = [:]
     var lastConnection: UInt64 = 0
+    /// Connections and channels of clients since the start, without relays.
+    var connectionsOpened = 0
+    var channelsOpened = 0
 
     // Work for the next tick.
     @exclusivity(unchecked) private var scheduled: [Queue] = []
@@ -142,6 +145,7 @@ public final class Node {
     public func accept(peer: String, local: String = "", isFromThisMachine: Bool = true, now: Instant) -> Connection {
         self.now = now
         lastConnection += 1
+        connectionsOpened += 1
         // The virtual host is chosen by `connection.open`; until then nothing uses it.
         let connection = Connection(
             id: ConnectionID(lastConnection), node: self, peer: peer, local: local, virtualHost: defaultVirtualHost,

@@ -52,6 +52,7 @@ final class Queue {
 
     @exclusivity(unchecked) var counters = MessageCounters()
     var readings = Readings(MessageCounters())
+    var growth = QueueGrowth()
     @exclusivity(unchecked) var isDeleted = false
     /// Its place in the node's list of queues.
     var listPosition = 0

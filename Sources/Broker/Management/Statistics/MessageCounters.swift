@@ -38,7 +38,8 @@ struct MessageCounters {
 struct Readings<Counters> {
     private var before: Counters
     private var last: Counters
-    private var seconds = 0.0
+    /// Time between the two readings; 0 before there are two.
+    private(set) var seconds = 0.0
     private var lastAt: Instant?
 
     init(_ zero: Counters) {
@@ -78,6 +79,25 @@ extension Readings<MessageCounters> {
         stats.returnUnroutable = measured(now.returnUnroutable, \.returnUnroutable)
         stats.dropUnroutable = measured(now.dropUnroutable, \.dropUnroutable)
         return stats
+    }
+}
+
+/// How the number of a queue's messages has changed between the last two readings of its counters.
+struct QueueGrowth {
+    private var last: (ready: Int, unacked: Int) = (0, 0)
+    private var change: (ready: Int, unacked: Int) = (0, 0)
+
+    mutating func take(ready: Int, unacked: Int) {
+        change = (ready - last.ready, unacked - last.unacked)
+        last = (ready, unacked)
+    }
+
+    /// Adds the rates to a description; none before there are two readings.
+    func describe(in info: inout QueueInfo, seconds: Double) {
+        guard seconds > 0 else { return }
+        info.messagesDetails = RateDetails(rate: Double(change.ready + change.unacked) / seconds)
+        info.messagesReadyDetails = RateDetails(rate: Double(change.ready) / seconds)
+        info.messagesUnacknowledgedDetails = RateDetails(rate: Double(change.unacked) / seconds)
     }
 }
 

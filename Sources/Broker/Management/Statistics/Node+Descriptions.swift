@@ -1,5 +1,6 @@
 internal import AMQP
 internal import Access
+internal import Journal
 internal import Management
 
 /// Sums over all queues, for the overview.
@@ -52,7 +53,7 @@ extension Node {
     func nodeInfo() -> NodeInfo {
         var info = NodeInfo(name: configuration.name)
         info.running = true
-        info.type = "ram"
+        info.type = store.journal.keepsBytes ? "disc" : "ram"
         info.memUsed = memoryInUse
         info.memLimit = configuration.memoryLimit
         info.diskFree = diskFree
@@ -77,6 +78,8 @@ extension Node {
         info.messagesUnacknowledged = queue.unackedCount
         info.messages = classic.readyCount + queue.unackedCount
         info.messageBytes = classic.readyBytes + queue.unackedBytes
+        info.messageBytesReady = classic.readyBytes
+        info.messageBytesUnacknowledged = queue.unackedBytes
         info.consumers = queue.consumers.count
         info.memory = classic.residentBytes
         info.messageStats = queue.readings.stats(queue.counters, withPublisher: false)
@@ -93,6 +96,7 @@ extension Node {
         let policy = effectivePolicy(of: queue)
         info.policy = policy?.name
         info.effectivePolicyDefinition = policy?.definition.json ?? [:]
+        if info.messages != nil { queue.growth.describe(in: &info, seconds: queue.readings.seconds) }
         describeMirrors(of: queue, in: &info)
         if queue.settings.isQuorum {
             describeMembersAndConsumers(of: queue, in: &info)
@@ -191,6 +195,7 @@ extension Node {
         info.channelMax = Int(connection.channelMax)
         info.frameMax = Int(connection.frameMax)
         info.timeout = Int(connection.heartbeatSeconds)
+        info.connectedAt = Int(clamping: (connection.connectedAt.nanoseconds &+ configuration.clockOffset) / 1_000_000)
         info.received = connection.readings.measured(connection.octets.received, \.received)
         info.sent = connection.readings.measured(connection.octets.sent, \.sent)
         info.sendPending = connection.outbound.count > 0 ? 1 : 0
@@ -218,6 +223,8 @@ extension Node {
         info.acksUncommitted = uncommitted
         info.messageStats = channel.readings.stats(channel.counters, withPublisher: true)
         info.connectionDetails = details(of: channel)
+        // Here RabbitMQ's `name` is that of the connection.
+        info.connectionDetails?.name = channel.connection.name
         if withConsumers { info.consumerDetails = channel.consumers.all.map(self.info(of:)) }
         return info
     }

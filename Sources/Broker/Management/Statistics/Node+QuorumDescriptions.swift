@@ -31,6 +31,8 @@ extension Node {
         info.messagesUnacknowledged = member.machine.unackedCount
         info.messages = member.machine.readyCount + member.machine.unackedCount + member.machine.keptCount
         info.messageBytes = member.machine.readyBytes + member.machine.unackedBytes
+        info.messageBytesReady = member.machine.readyBytes
+        info.messageBytesUnacknowledged = member.machine.unackedBytes
         info.consumers = member.machine.consumerCount
         info.memory = member.machine.residentBytes
         info.messageStats = queue.readings.stats(member.counters, withPublisher: false)

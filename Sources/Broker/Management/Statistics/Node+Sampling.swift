@@ -39,7 +39,13 @@ extension Node {
             }
         }
         visitQueues(
-            { [now, quorum] in $0.readings.take(quorum.member($0.id)?.counters ?? $0.counters, at: now) }, finished: {})
+            { [now, quorum] queue in
+                let member = quorum.member(queue.id)
+                queue.readings.take(member?.counters ?? queue.counters, at: now)
+                queue.growth.take(
+                    ready: member?.machine.readyCount ?? queue.stored?.readyCount ?? 0,
+                    unacked: member?.machine.unackedCount ?? queue.unackedCount)
+            }, finished: {})
         if quietSamples < 2 {
             watchStatistics(until: now.advanced(milliseconds: Limits.samplingMilliseconds))
         } else {
