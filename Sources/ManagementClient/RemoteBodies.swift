@@ -11,15 +11,17 @@ struct DeclareQueueBody: Encodable {
     var durable: Bool
     var autoDelete: Bool
     var arguments: [String: JSONValue]
+    var node: String?
 
     init(_ settings: QueueSettings) {
+        node = settings.node
         durable = settings.durable
         autoDelete = settings.autoDelete
         arguments = settings.arguments
     }
 
     enum CodingKeys: String, CodingKey {
-        case durable, arguments
+        case durable, arguments, node
         case autoDelete = "auto_delete"
     }
 }

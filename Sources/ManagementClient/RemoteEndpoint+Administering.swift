@@ -73,12 +73,18 @@ extension RemoteEndpoint {
         // RabbitMQ's HTTP API calls the default exchange `amq.default`.
         let id = ObjectID(vhost: vhost, name: exchange.isEmpty ? "amq.default" : exchange)
         let resource = exchange.isEmpty ? "the default exchange" : Self.title("exchange", id)
-        let reply = try await perform(
-            Transport.Request(
-                method: .POST, path: Self.path("exchanges", id) + "/publish", resource: resource,
-                doing: "publishing to", body: try Transport.encode(PublishBody(message))))
-        let answer: PublishReply = try Transport.decode(reply, what: "the answer to publishing")
-        return answer.routed
+        let request = Transport.Request(
+            method: .POST, path: Self.path("exchanges", id) + "/publish", resource: resource,
+            doing: "publishing to", body: try Transport.encode(PublishBody(message)))
+        do throws(EndpointError) {
+            let answer: PublishReply = try Transport.decode(
+                try await perform(request), what: "the answer to publishing")
+            return answer.routed
+        } catch {
+            // The status for a missing exchange is 400 here.
+            if case .refused(_, let reason) = error, reason.hasPrefix("404 NOT_FOUND") { throw .notFound(resource) }
+            throw error
+        }
     }
 
     /// Reads messages from the head of a queue. RabbitMQ returns at most 50,000 at once. A reply over the size limit is

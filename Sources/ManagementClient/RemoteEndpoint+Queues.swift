@@ -14,7 +14,7 @@ extension RemoteEndpoint {
         if !capabilities.listsWithoutStatistics { request.withStatistics = true }
         if capabilities.product == .rabbitMQ { request = request.readingLetters }
         if capabilities.product == .warren, request.usesRegex {
-            // Warren's API takes no expressions, so its whole list is filtered here.
+            // The expressions of Warren's API match bytes, not letters, so its whole list is filtered here.
             return try request.page(of: try await get(request.scope, Self.listTitle(request), tag: "management"))
         }
         guard let sort = request.sort else { return try await existingPage(request) }

@@ -4,8 +4,10 @@ internal import Management
 struct APIReply: Sendable {
     var status: Int
     var headers: [(name: String, value: String)] = []
-    /// JSON, or nothing.
+    /// JSON, the text of metrics, or nothing.
     var body: [UInt8] = []
+    /// Whether the body is a page of a list, with its counts.
+    var isPage = false
 
     /// Done; there was nothing to create.
     static let done = APIReply(status: 204)
@@ -16,7 +18,8 @@ struct APIReply: Sendable {
     static func json(_ value: some Encodable, status: Int = 200) throws(APIFailure) -> APIReply {
         do {
             return APIReply(
-                status: status, headers: [("content-type", "application/json")], body: try JSONWriter.write(value))
+                status: status, headers: [("content-type", "application/json"), ("cache-control", "no-cache")],
+                body: try JSONWriter.write(value))
         } catch {
             // Only a number that JSON does not have can fail here, such as NaN, and no reply has one.
             throw APIFailure(status: 500, error: "internal_error", reason: "the answer cannot be written")
@@ -75,7 +78,8 @@ struct APIFailure: Error, Hashable {
             var reason: String
         }
         var reply = (try? APIReply.json(Body(error: error, reason: reason), status: status)) ?? APIReply(status: status)
-        if status == 401 { reply.headers.append(("www-authenticate", "Basic realm=\"Warren Management\"")) }
+        // Nagios' and Icinga's checks send their password only to this realm.
+        if status == 401 { reply.headers.append(("www-authenticate", "Basic realm=\"RabbitMQ Management\"")) }
         return reply
     }
 }

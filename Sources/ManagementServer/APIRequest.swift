@@ -17,10 +17,18 @@ struct APIRequest: Sendable {
         case options = "OPTIONS"
     }
 
+    /// The first part of a path.
+    enum Root: String, Sendable {
+        case api, metrics
+    }
+
     let method: Method
-    /// The path behind "/api/", each part percent-decoded, so that a vhost "/" is one part.
+    let root: Root
+    /// The path behind its root, each part percent-decoded, so that a vhost "/" is one part.
     let path: [String]
+    /// The last value of each name in the query.
     let query: [String: String]
+    private let queryPairs: [(name: String, value: String)]
     let authorization: String?
     /// The reason that a client is told when its connection is closed (`X-Reason`).
     let reason: String?
@@ -35,35 +43,41 @@ struct APIRequest: Sendable {
     /// The parts of the path that its ``Route`` names.
     var parameters: [String: String] = [:]
 
-    /// Reads a request line's target. Nil where the path is not below "/api/" or is not percent-encoded UTF-8.
+    /// Reads a request line's target. Nil where the path has no known root or is not percent-encoded UTF-8.
     init?(
         method: Method, target: String, authorization: String? = nil, reason: String? = nil, body: [UInt8] = [],
         client: Client = Client()
     ) {
         let parts = target.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
-        guard let path = parts.first, path.hasPrefix("/api/") else { return nil }
+        guard let path = parts.first, path.hasPrefix("/") else { return nil }
         var segments: [String] = []
-        for part in path.dropFirst("/api/".count).split(separator: "/", omittingEmptySubsequences: false) {
+        for part in path.dropFirst().split(separator: "/", omittingEmptySubsequences: false) {
             guard let decoded = String(part).percentDecoded else { return nil }
             segments.append(decoded)
         }
         // "/api/queues/" is "/api/queues".
-        if segments.last == "", segments.count > 1 { segments.removeLast() }
-        var query: [String: String] = [:]
+        if segments.last == "" { segments.removeLast() }
+        guard let root = segments.first.flatMap(Root.init), root == .metrics || segments.count > 1 else { return nil }
+        var pairs: [(name: String, value: String)] = []
         for pair in parts.dropFirst().first?.split(separator: "&") ?? [] {
             let sides = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             let value = sides.count > 1 ? String(sides[1]).replacingPlus : ""
             guard let name = String(sides[0]).percentDecoded, let value = value.percentDecoded else { return nil }
-            query[name] = value
+            pairs.append((name, value))
         }
         self.method = method
-        self.path = segments
-        self.query = query
+        self.root = root
+        self.path = Array(segments.dropFirst())
+        query = Dictionary(pairs) { $1 }
+        queryPairs = pairs
         self.authorization = authorization
         self.reason = reason
         self.body = body
         self.client = client
     }
+
+    /// All values of a name in the query.
+    func values(of name: String) -> [String] { queryPairs.filter { $0.name == name }.map(\.value) }
 
     /// The text that the path has for ":name" in the route. Throws if the route has no such part.
     func parameter(_ name: String) throws(APIFailure) -> String {
@@ -105,6 +119,8 @@ struct APIRequest: Sendable {
         do {
             // An empty body means no settings.
             return try JSONDecoder().decode(type, from: Data(body.isEmpty ? Array("{}".utf8) : body))
+        } catch let failure as APIFailure {
+            throw failure
         } catch DecodingError.keyNotFound(let key, _) {
             throw .bad("[{key_missing,\(key.stringValue)}]")
         } catch DecodingError.typeMismatch(_, let context), DecodingError.valueNotFound(_, let context) {
@@ -132,7 +148,7 @@ extension String {
         return String(validating: bytes, as: UTF8.self)
     }
 
-    fileprivate var replacingPlus: String { String(map { $0 == "+" ? " " : $0 }) }
+    var replacingPlus: String { String(map { $0 == "+" ? " " : $0 }) }
 
     /// The text with everything but letters, digits and `-._` percent-encoded, a space as `+`
     /// (`mochiweb_util:quote_plus`, which RabbitMQ names bindings with).

@@ -22,6 +22,7 @@ struct HTTPConnection: Sendable {
     private let api: ManagementAPI
     private let bodies: RequestBodies
     private let closed: @Sendable (_ address: String, _ reason: String) -> Void
+    private let servesOnlyMetrics: Bool
 
     var channel: any Channel { stream.channel }
 
@@ -47,6 +48,7 @@ struct HTTPConnection: Sendable {
         self.api = api
         bodies = settings.bodies
         closed = settings.connectionClosed
+        servesOnlyMetrics = settings.servesOnlyMetrics
     }
 
     /// Returns when the connection is closed.
@@ -77,20 +79,32 @@ struct HTTPConnection: Sendable {
         while let part = try await parts.next() {
             // Skips the rest of a refused request.
             guard case .head(let head) = part else { continue }
-            var reply = await reply(to: head, &parts)
-            if head.endsConnection { reply.headers.append(("connection", "close")) }
+            var isAwaited = head.awaitsContinue
+            var reply = await reply(to: head, &parts, writer, isAwaited: &isAwaited)
+            // A client that got no "100 Continue" may send the body or not: its next request could not be found.
+            let isLast = head.endsConnection || isAwaited
+            if isLast { reply.headers.append(("connection", "close")) }
             try await writer.write(contentsOf: reply.parts(withBody: head.method != .HEAD))
-            if head.endsConnection { return }
+            if isLast { return }
         }
     }
 
-    private func reply(to head: HTTPRequestHead, _ parts: inout Parts) async -> APIReply {
+    /// `isAwaited` is whether the client still waits for "100 Continue".
+    private func reply(
+        to head: HTTPRequestHead, _ parts: inout Parts, _ writer: Writer, isAwaited: inout Bool
+    ) async -> APIReply {
         var taken = 0
         do throws(APIFailure) {
             defer { bodies.give(taken) }
             var request = try APIRequest(head, from: Client(channel))
+            if servesOnlyMetrics { return try await api.scrape(request) }
             // The password is checked first: the body of a stranger is never kept in memory.
             let user = try await api.admit(request)
+            if isAwaited {
+                isAwaited = false
+                // If the client has gone, reading the body fails too.
+                try? await writer.write(.head(HTTPResponseHead(version: .http1_1, status: .continue)))
+            }
             guard let body = try await readBody(&parts, taken: &taken) else {
                 return APIFailure.bad("the body ended before its end").reply
             }
@@ -98,7 +112,7 @@ struct HTTPConnection: Sendable {
             return await api.reply(to: request, from: user)
         } catch {
             // A client that is still sending would never see the answer on a connection that closes.
-            if head.endsConnection { await passOver(&parts) }
+            if head.endsConnection, !isAwaited { await passOver(&parts) }
             return error.reply
         }
     }

@@ -13,6 +13,12 @@ extension HTTPRequestHead {
     /// Whether the connection closes after the answer. This port speaks no other protocol than HTTP/1.
     var endsConnection: Bool { !isKeepAlive || headers.contains(name: "upgrade") }
 
+    /// Whether the client waits for "100 Continue" before it sends the body (RFC 9110 §10.1.1), as curl does with a
+    /// large body.
+    var awaitsContinue: Bool {
+        version == .http1_1 && values(of: "expect").contains { $0.lowercased() == "100-continue" }
+    }
+
     /// The values of a header. The decoder keeps blanks at the end, which are no part of a value (RFC 9110 §5.5).
     fileprivate func values(of name: String) -> [String] {
         headers[name].map { value in

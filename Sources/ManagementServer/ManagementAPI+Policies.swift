@@ -3,7 +3,9 @@ internal import Management
 /// `/api/policies`.
 extension ManagementAPI {
     func policies(_ request: APIRequest) async throws -> APIReply {
-        try .json(try await endpoint.policies(vhost: try await vhostAsked(request)))
+        // RabbitMQ lists them by priority.
+        try .json(
+            try await endpoint.policies(vhost: try await vhostAsked(request)).sorted { $0.priority < $1.priority })
     }
 
     func policy(_ request: APIRequest) async throws -> APIReply {

@@ -10,22 +10,24 @@ internal import Management
 extension ManagementAPI {
     func queues(_ request: APIRequest) async throws -> APIReply {
         let vhost = try await vhostAsked(request)
-        let sort = request.query["sort"].flatMap(QueueSortField.init(rawValue:))
-        let descending = request.query["sort_reverse"] == "true"
-        let withStatistics = request.query["disable_stats"] != "true"
-        guard let paging = try Paging(request.query) else {
-            // The whole list at once: each page would take as long.
-            var whole = QueuePageRequest(
-                sort: sort, descending: descending, vhost: vhost, withStatistics: withStatistics)
-            whole.pageSize = .max
-            return try .json(try await endpoint.queues(whole).items)
+        let isDescending = request.query["sort_reverse"] == "true"
+        let field = request.query["sort"].map(QueueSortField.init(rawValue:)) ?? (isDescending ? nil : .vhost)
+        // The endpoint sorts by the usual fields, and then describes only the queues of the page.
+        guard let paging = try Paging(request.query), let field else {
+            return try .list(try await allQueues(vhost: vhost), request.query, name: \.name)
         }
-        let page = try await endpoint.queues(
-            QueuePageRequest(
-                page: paging.page, pageSize: paging.size, sort: sort, descending: descending, nameFilter: paging.name,
-                vhost: vhost, withStatistics: withStatistics))
-        try paging.check(page.filteredCount)
-        return try .json(page)
+        var wanted = QueuePageRequest(
+            page: paging.page, pageSize: paging.size, sort: field, descending: isDescending, nameFilter: paging.name,
+            usesRegex: paging.usesRegex, vhost: vhost, withStatistics: request.query["disable_stats"] != "true")
+        wanted.isRegexBounded = true
+        return try paging.reply(try await endpoint.queues(wanted))
+    }
+
+    /// The whole list at once, by vhost and name: each page would take as long.
+    func allQueues(vhost: String?) async throws -> [QueueInfo] {
+        var whole = QueuePageRequest(vhost: vhost)
+        whole.pageSize = .max
+        return try await endpoint.queues(whole).items.sorted(byID: \.id)
     }
 
     func queue(_ request: APIRequest) async throws -> APIReply {
@@ -34,12 +36,13 @@ extension ManagementAPI {
     }
 
     private struct QueueBody: Decodable {
-        var durable: Bool?
-        var autoDelete: Bool?
-        var arguments: [String: JSONValue]?
+        var durable: LenientBool?
+        var autoDelete: LenientBool?
+        var arguments: LenientObject?
+        var node: String?
 
         enum CodingKeys: String, CodingKey {
-            case durable, arguments
+            case durable, arguments, node
             case autoDelete = "auto_delete"
         }
     }
@@ -48,12 +51,13 @@ extension ManagementAPI {
         let id = try request.object()
         let body = try request.json(QueueBody.self)
         try await find(vhost: id.vhost)
+        if id.name.hasPrefix("amq.") { throw APIFailure.reservedName }
         let isKnown = try await exists { try await endpoint.queue(vhost: id.vhost, name: id.name) }
-        try await endpoint.declareQueue(
-            vhost: id.vhost, name: id.name,
-            settings: QueueSettings(
-                durable: body.durable ?? false, autoDelete: body.autoDelete ?? false,
-                arguments: body.arguments ?? [:]))
+        var settings = QueueSettings(
+            durable: body.durable?.value ?? false, autoDelete: body.autoDelete?.value ?? false,
+            arguments: body.arguments?.value ?? [:])
+        settings.node = body.node
+        try await endpoint.declareQueue(vhost: id.vhost, name: id.name, settings: settings)
         return isKnown ? .done : .created
     }
 
@@ -66,12 +70,27 @@ extension ManagementAPI {
     }
 
     func bindingsToQueue(_ request: APIRequest) async throws -> APIReply {
-        try .json(try await endpoint.bindings(.toQueue(try request.object())).map(\.named))
+        try .json(try await endpoint.bindings(.toQueue(try request.object())).listed)
     }
 
     func purgeQueue(_ request: APIRequest) async throws -> APIReply {
         let id = try request.object()
         _ = try await endpoint.purgeQueue(vhost: id.vhost, name: id.name)
+        return .done
+    }
+
+    private struct ActionBody: Decodable {
+        var action: String
+    }
+
+    func actOnQueue(_ request: APIRequest) async throws -> APIReply {
+        let id = try request.object()
+        let mirrors = try (endpoint as? any MirrorSynchronising).orNotFound()
+        switch try request.json(ActionBody.self).action {
+        case "sync": try await mirrors.synchroniseMirrors(vhost: id.vhost, queue: id.name)
+        case "cancel_sync": try await mirrors.cancelSynchronisation(vhost: id.vhost, queue: id.name)
+        case let other: throw APIFailure.bad("unknown action '\(other)': use sync or cancel_sync")
+        }
         return .done
     }
 
@@ -86,10 +105,10 @@ extension ManagementAPI {
     }
 
     private struct GetBody: Decodable {
-        var count: Int
+        var count: LenientInt
         var ackmode: AckMode
         var encoding: String
-        var truncate: Int?
+        var truncate: LenientInt?
     }
 
     private struct GotMessage: Encodable {
@@ -98,7 +117,7 @@ extension ManagementAPI {
         var exchange: String
         var routingKey: String
         var messageCount: Int
-        var properties: [String: JSONValue]
+        var properties: JSONValue
         var payload: String
         var payloadEncoding: String
 
@@ -116,7 +135,8 @@ extension ManagementAPI {
             exchange = message.exchange
             routingKey = message.routingKey
             messageCount = message.messagesLeft ?? 0
-            properties = message.properties
+            // RabbitMQ writes no properties as a list, and `rabbitmqadmin get` has a column for them only then.
+            properties = message.properties.isEmpty ? [] : .object(message.properties)
             if asText, let text = String(validating: message.payload, as: UTF8.self) {
                 payload = text
                 payloadEncoding = "string"
@@ -133,9 +153,10 @@ extension ManagementAPI {
         guard ["auto", "base64"].contains(body.encoding) else {
             throw APIFailure.bad("Unsupported encoding. Please use auto or base64.")
         }
-        guard body.count > 0 else { return try .json([JSONValue]()) }
+        guard body.count.value > 0 else { return try .json([JSONValue]()) }
         let messages = try await endpoint.getMessages(
-            vhost: id.vhost, queue: id.name, count: body.count, mode: body.ackmode, truncate: body.truncate)
+            vhost: id.vhost, queue: id.name, count: body.count.value, mode: body.ackmode,
+            truncate: body.truncate?.value)
         return try .json(messages.map { GotMessage($0, asText: body.encoding == "auto") })
     }
 }

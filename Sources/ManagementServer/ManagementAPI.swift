@@ -1,13 +1,13 @@
 internal import Management
 internal import ServerTLS
 
-/// The part of RabbitMQ's management API that a console uses, over any endpoint: routes, shapes and status codes as
-/// RabbitMQ 3.10 has them (https://www.rabbitmq.com/docs/management, "HTTP API").
+/// RabbitMQ's management API over any endpoint: routes, shapes and status codes as RabbitMQ 3.10 has them
+/// (https://www.rabbitmq.com/docs/management, "HTTP API").
 struct ManagementAPI: Sendable {
     let endpoint: any Inspecting & Administering
     let tls: ServerTLS?
     private let authentication: BasicAuthentication
-    private let browsers: BrowserGuard
+    let browsers: BrowserGuard
     private let httpListeners: HTTPListeners
 
     init(endpoint: any Inspecting & Administering, _ settings: ManagementSettings = ManagementSettings()) {
@@ -33,7 +33,10 @@ struct ManagementAPI: Sendable {
         do {
             var (route, request) = try Self.routes.find(request)
             request.user = user
-            return try await route.answer(self)(request)
+            let reply = try await route.answer(self)(request)
+            return route.method == .get ? try reply.shaped(by: request.query) : reply
+        } catch let failure as APIFailure where failure == .notAllowed {
+            return Self.routes.listMethods(for: request)
         } catch let failure as APIFailure {
             return failure.reply
         } catch let error as EndpointError {
@@ -61,16 +64,11 @@ struct ManagementAPI: Sendable {
 
     func whoAmI(_ request: APIRequest) async throws -> APIReply { try .json(WhoAmI(name: request.user)) }
 
-    func nodes(_ request: APIRequest) async throws -> APIReply { try .json(try await endpoint.nodes()) }
-
-    func node(_ request: APIRequest) async throws -> APIReply {
-        let name = try request.parameter("name")
-        return try .json(try await endpoint.nodes().first { $0.name == name }.orNotFound())
-    }
-
     // MARK: Vhosts
 
-    func vhosts(_ request: APIRequest) async throws -> APIReply { try .json(try await endpoint.vhosts()) }
+    func vhosts(_ request: APIRequest) async throws -> APIReply {
+        try .list(try await endpoint.vhosts(), request.query, name: \.name)
+    }
 
     func vhost(_ request: APIRequest) async throws -> APIReply {
         try .json(try await find(vhost: try request.parameter("vhost")))
@@ -97,7 +95,7 @@ struct ManagementAPI: Sendable {
     // MARK: Connections, channels, consumers
 
     func connections(_ request: APIRequest) async throws -> APIReply {
-        try await list(request, endpoint.connections)
+        try await list(request, endpoint.connections) { ObjectID(vhost: $0.vhost ?? "", name: $0.name) }
     }
 
     func connection(_ request: APIRequest) async throws -> APIReply {
@@ -110,6 +108,25 @@ struct ManagementAPI: Sendable {
         return .done
     }
 
+    func connectionsOfUser(_ request: APIRequest) async throws -> APIReply {
+        try .list(try await connections(ofUser: try request.parameter("user")), request.query, name: \.name)
+    }
+
+    func closeConnectionsOfUser(_ request: APIRequest) async throws -> APIReply {
+        for connection in try await connections(ofUser: try request.parameter("user")) {
+            // The client may have closed it since it was listed.
+            _ = try await exists {
+                try await endpoint.closeConnection(
+                    name: connection.name, reason: request.reason ?? "Closed via management plugin")
+            }
+        }
+        return .done
+    }
+
+    private func connections(ofUser user: String) async throws -> [ConnectionInfo] {
+        try await all(endpoint.connections, vhost: nil).filter { $0.user == user }
+    }
+
     func channelsOfConnection(_ request: APIRequest) async throws -> APIReply {
         let name = try await connection(named: try request.parameter("name")).name
         let channels = try await all(endpoint.channels, vhost: nil)
@@ -117,7 +134,7 @@ struct ManagementAPI: Sendable {
     }
 
     func channels(_ request: APIRequest) async throws -> APIReply {
-        try await list(request, endpoint.channels)
+        try await list(request, endpoint.channels) { ObjectID(vhost: $0.vhost ?? "", name: $0.name) }
     }
 
     func channel(_ request: APIRequest) async throws -> APIReply {
@@ -136,14 +153,11 @@ struct ManagementAPI: Sendable {
 
     /// A list: bare, or the page that the query asks for.
     func list<Item: Encodable & Sendable>(
-        _ request: APIRequest, _ ask: @Sendable (ListRequest) async throws(EndpointError) -> Page<Item>
+        _ request: APIRequest, _ ask: @Sendable (ListRequest) async throws(EndpointError) -> Page<Item>,
+        id: (Item) -> ObjectID
     ) async throws -> APIReply {
-        let vhost = try await vhostAsked(request)
-        guard let paging = try Paging(request.query) else { return try .json(try await all(ask, vhost: vhost)) }
-        let page = try await ask(
-            ListRequest(page: paging.page, pageSize: paging.size, nameFilter: paging.name, vhost: vhost))
-        try paging.check(page.filteredCount)
-        return try .json(page)
+        let items = try await all(ask, vhost: try await vhostAsked(request))
+        return try .list(items.sorted(byID: id), request.query) { id($0).name }
     }
 
     /// The whole list at once: each page would take as long.

@@ -41,7 +41,8 @@ public final class ManagementListener: Sendable {
         self.channel = channel
         self.connections = connections
         self.isEncrypted = isEncrypted
-        let listed = Listener(node: node, protocol: isEncrypted ? "https" : "http", ipAddress: host, port: self.port)
+        let name = (isEncrypted ? "https" : "http") + (settings.servesOnlyMetrics ? "/prometheus" : "")
+        let listed = Listener(node: node, protocol: name, ipAddress: host, port: self.port)
         settings.listeners.opened(listed)
         unlist = { settings.listeners.closed(listed) }
     }

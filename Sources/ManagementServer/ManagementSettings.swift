@@ -11,6 +11,8 @@ public struct ManagementSettings: Sendable {
     public var loginRefused: @Sendable (_ user: String, _ address: String) -> Void = { _, _ in }
     /// Limits the memory that the bodies of requests take.
     public var bodies: RequestBodies
+    /// Whether the port answers only `/metrics`, and asks for no login, as RabbitMQ's port 15692 does.
+    public var servesOnlyMetrics = false
     /// The ports that are open with these settings, or with copies of them.
     let listeners = HTTPListeners()
     /// A connection without traffic is closed after this time: see ``ConnectionGuard``.

@@ -13,14 +13,14 @@ struct Route: Sendable {
         self.method = method
         self.path = path
         self.answer = answer
-        parts = path.dropFirst("/api/".count).split(separator: "/")
+        parts = path.split(separator: "/")
     }
 
-    /// The texts that a path has in place of the parameters; nil if this is another path.
-    func parameters(of path: [String]) -> [String: String]? {
-        guard path.count == parts.count else { return nil }
+    /// The texts that a request's path has in place of the parameters; nil if this is another path.
+    func parameters(of request: APIRequest) -> [String: String]? {
+        guard request.path.count == parts.count - 1, parts[0] == request.root.rawValue else { return nil }
         var found: [String: String] = [:]
-        for (text, part) in zip(path, parts) {
+        for (text, part) in zip(request.path, parts.dropFirst()) {
             if part.first == ":" {
                 found[String(part.dropFirst())] = text
             } else if text != part {
@@ -38,7 +38,7 @@ extension [Route] {
         let method = request.method == .head ? .get : request.method
         var failure = APIFailure.notFound
         for route in self {
-            guard let parameters = route.parameters(of: request.path) else { continue }
+            guard let parameters = route.parameters(of: request) else { continue }
             guard route.method == method else {
                 failure = .notAllowed
                 continue
@@ -48,5 +48,14 @@ extension [Route] {
             return (route, request)
         }
         throw failure
+    }
+
+    /// The answer to OPTIONS, and to a method that the path does not have: both list its methods (RFC 9110 §10.2.1).
+    func listMethods(for request: APIRequest) -> APIReply {
+        let methods = filter { $0.parameters(of: request) != nil }.map(\.method)
+        let all: [APIRequest.Method] = (methods.contains(.get) ? [.head] : []) + methods + [.options]
+        var reply = request.method == .options ? APIReply(status: 200) : APIFailure.notAllowed.reply
+        reply.headers.append(("allow", all.map(\.rawValue).joined(separator: ", ")))
+        return reply
     }
 }

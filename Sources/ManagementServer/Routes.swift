@@ -6,6 +6,9 @@ extension ManagementAPI {
         Route(.get, "/api/whoami", whoAmI),
         Route(.get, "/api/nodes", nodes),
         Route(.get, "/api/nodes/:name", node),
+        Route(.get, "/api/feature-flags", featureFlags),
+        Route(.put, "/api/feature-flags/:name/enable", enableFeatureFlag),
+        Route(.get, "/api/extensions", extensions),
 
         Route(.get, "/api/vhosts", vhosts),
         Route(.get, "/api/vhosts/:vhost", vhost),
@@ -17,6 +20,8 @@ extension ManagementAPI {
         Route(.get, "/api/connections", connections),
         Route(.get, "/api/connections/:name", connection),
         Route(.delete, "/api/connections/:name", closeConnection),
+        Route(.get, "/api/connections/username/:user", connectionsOfUser),
+        Route(.delete, "/api/connections/username/:user", closeConnectionsOfUser),
         Route(.get, "/api/connections/:name/channels", channelsOfConnection),
         Route(.get, "/api/channels", channels),
         Route(.get, "/api/channels/:name", channel),
@@ -40,6 +45,7 @@ extension ManagementAPI {
         Route(.get, "/api/queues/:vhost/:name/bindings", bindingsToQueue),
         Route(.delete, "/api/queues/:vhost/:name/contents", purgeQueue),
         Route(.post, "/api/queues/:vhost/:name/get", getMessages),
+        Route(.post, "/api/queues/:vhost/:name/actions", actOnQueue),
         Route(.get, "/api/queues/quorum/:vhost/:name/status", replicas),
         Route(.post, "/api/queues/quorum/:vhost/:name/replicas/add", addReplica),
         Route(.delete, "/api/queues/quorum/:vhost/:name/replicas/delete", removeReplica),
@@ -65,5 +71,33 @@ extension ManagementAPI {
         Route(.post, "/api/warren/faults", injectFault),
         Route(.get, "/api/warren/timeline", timeline),
         Route(.put, "/api/warren/watch", watch),
+
+        Route(.get, "/api/aliveness-test/:vhost", testAliveness),
+        Route(.get, "/api/healthchecks/node", checkNode),
+        Route(.get, "/api/healthchecks/node/:name", checkNode),
+        Route(.get, "/api/health/checks/alarms", checkAlarms),
+        Route(.get, "/api/health/checks/local-alarms", checkLocalAlarms),
+        Route(.get, "/api/health/checks/port-listener/:port", checkPortListener),
+        Route(.get, "/api/health/checks/protocol-listener/:protocol", checkProtocolListener),
+        Route(.get, "/api/health/checks/virtual-hosts", checkVirtualHosts),
+        Route(.get, "/api/health/checks/node-is-quorum-critical", checkQuorumCritical),
+        Route(.get, "/api/health/checks/node-is-mirror-sync-critical", checkMirrorSyncCritical),
+        // Since RabbitMQ 4.
+        Route(.get, "/api/health/checks/is-in-service", checkInService),
+        Route(.get, "/api/health/checks/metadata-store/initialized", checkInService),
+        Route(.get, "/api/health/checks/metadata-store/initialized/with-data", checkInService),
+        Route(.get, "/api/health/checks/below-node-connection-limit", checkConnectionLimit),
+        Route(.get, "/api/health/checks/ready-to-serve-clients", checkReadyForClients),
+        Route(.get, "/api/health/checks/reached-target-cluster-size", checkClusterSize),
+        Route(.get, "\(leaderless)/all-vhosts", checkQuorumLeaders),
+        Route(.get, "\(leaderless)/all-vhosts/pattern/:pattern", checkQuorumLeaders),
+        Route(.get, "\(leaderless)/vhost/:vhost", checkQuorumLeaders),
+        Route(.get, "\(leaderless)/vhost/:vhost/pattern/:pattern", checkQuorumLeaders),
+
+        Route(.get, "/metrics", summedMetrics),
+        Route(.get, "/metrics/per-object", metricsPerObject),
+        Route(.get, "/metrics/detailed", detailedMetrics),
     ]
+
+    private static let leaderless = "/api/health/checks/quorum-queues-without-elected-leaders"
 }

@@ -167,10 +167,10 @@ import Testing
             #expect(listed.items.map(\.name) == ["in/out"])
             #expect(listed.items.first?.alternateExchange == "amq.fanout")
             let to = try await endpoint.bindings(.toQueue(ObjectID(vhost: "/", name: "q")))
-            #expect(to.map(\.source) == ["", "in/out", "h"])
-            #expect(to.last?.arguments == ["x-match": "any", "a": 1, "b": true])
+            #expect(to.map(\.source).sorted() == ["", "h", "in/out"])
+            #expect(to.first { $0.source == "h" }?.arguments == ["x-match": "any", "a": 1, "b": true])
             let from = try await endpoint.bindings(.fromExchange(ObjectID(vhost: "/", name: "in/out")))
-            #expect(from.map(\.destination) == ["q", "h"])
+            #expect(from.map(\.destination).sorted() == ["h", "q"])
             let into = try await endpoint.bindings(.toExchange(ObjectID(vhost: "/", name: "h")))
             #expect(into.map(\.source) == ["in/out"])
             for vhost in [nil, "/"] {

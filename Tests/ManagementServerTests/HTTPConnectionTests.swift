@@ -58,8 +58,19 @@ import Testing
     func bodies() async throws {
         try await withListener { _, client, _ throws in
             client.send(Self.declare("a", "Transfer-Encoding: chunked\r\n") + "1\r\n{\r\n1\r\n}\r\n0\r\n\r\n")
-            client.send(Self.declare("b", "Expect: 100-continue\r\nContent-Length: 2\r\n") + "{}")
-            #expect(try await client.answers(2) == [201, 201])
+            client.send(Self.declare("b", "Expect: 100-continue\r\nContent-Length: 2\r\n"))
+            #expect(try await client.answers(2) == [201, 100])
+            client.send("{}" + Self.whoAmI)
+            #expect(try await client.answers(4) == [201, 100, 201, 200])
+        }
+    }
+
+    @Test("a stranger who expects 100 Continue is refused without it, and the connection ends")
+    func refusedExpectation() async throws {
+        try await withListener { _, client, _ throws in
+            let headers = "Expect: 100-continue\r\nContent-Length: 2\r\n"
+            client.send(Self.request("PUT /api/queues/%2F/q", headers, login: ""))
+            #expect(try await client.answersUntilClosed() == [401])
         }
     }
 

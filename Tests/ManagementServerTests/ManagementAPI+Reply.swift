@@ -1,3 +1,5 @@
+import Testing
+
 @testable import ManagementServer
 
 extension ManagementAPI {
@@ -8,5 +10,12 @@ extension ManagementAPI {
         } catch {
             return error.reply
         }
+    }
+
+    /// Answers a request of the user guest.
+    func reply(to method: APIRequest.Method, _ target: String, body: String = "") async throws -> APIReply {
+        let login = "Basic Z3Vlc3Q6Z3Vlc3Q="
+        return await reply(
+            to: try #require(APIRequest(method: method, target: target, authorization: login, body: Array(body.utf8))))
     }
 }

@@ -158,6 +158,20 @@ import Testing
         try await broker.stop()
     }
 
+    @Test(
+        "an expression or a column that is broken or too costly is refused with the reason",
+        arguments: [
+            ("queues?page=1&use_regex=true&name=(", "is not a regular expression"),
+            ("exchanges?page=1&use_regex=true&name=a%7B600%7D", "too large"),
+            ("queues?columns=" + String(repeating: "a.", count: 17), "up to 16 parts"),
+        ])
+    func refusedQueries(query: String, reason: String) async throws {
+        let broker = try await RunningBroker.start(port: nil)
+        let reply = try await ManagementAPI(endpoint: broker.endpoint).reply(to: .get, "/api/" + query)
+        #expect(reply.status == 400 && String(decoding: reply.body, as: UTF8.self).contains(reason))
+        try await broker.stop()
+    }
+
     @Test("without the right password nothing is answered")
     func authentication() async throws {
         let broker = try await RunningBroker.start(port: nil)

@@ -1,0 +1,87 @@
+/// The fields that a query asks for: `columns=name,message_stats.publish`. Names of missing fields are ignored.
+struct Columns {
+    /// Most names in the path of one column.
+    private static let depthMax = 16
+
+    /// Whether the whole value is asked for; otherwise `parts` names some of its fields.
+    private var isWhole = false
+    private var parts: [ArraySlice<UInt8>: Columns] = [:]
+
+    private init() {}
+
+    /// Nil if the query asks for all fields. Throws for a column with too many dots.
+    init?(_ query: [String: String]) throws(APIFailure) {
+        guard let list = query["columns"] else { return nil }
+        for column in list.split(separator: ",") {
+            let path = column.split(separator: ".")
+            guard path.count <= Self.depthMax else { throw .bad("columns: a column has up to \(Self.depthMax) parts") }
+            if !path.isEmpty { add(path[...]) }
+        }
+    }
+
+    private mutating func add(_ path: ArraySlice<Substring>) {
+        guard let name = path.first else { return isWhole = true }
+        parts[ArraySlice(name.utf8), default: Columns()].add(path.dropFirst())
+    }
+
+    /// These columns for the items of a page, and all its counts.
+    var ofPage: Columns {
+        var page = Columns()
+        for name in "page page_count page_size total_count filtered_count item_count".split(separator: " ") {
+            page.add([name])
+        }
+        page.parts[ArraySlice("items".utf8)] = self
+        return page
+    }
+
+    /// Writes these fields of an object, or of each item of an array.
+    func write(_ value: WrittenJSON, into text: inout [UInt8]) {
+        if !isWhole, let items = value.items {
+            text.append(items, in: "[", "]") { write($0, into: &$1) }
+        } else if !isWhole, let fields = value.fields {
+            let wanted = fields.compactMap { field in parts[field.name].map { (field: field, columns: $0) } }
+            text.append(wanted, in: "{", "}") { part, text in
+                text += "\"".utf8
+                text += part.field.name
+                text += "\":".utf8
+                part.columns.write(part.field.value, into: &text)
+            }
+        } else {
+            text += value.bytes
+        }
+    }
+}
+
+extension APIReply {
+    /// The answer to a GET in the order and with the columns that the query asks for. A page is sorted already.
+    func shaped(by query: [String: String]) throws(APIFailure) -> APIReply {
+        guard status == 200, headers.contains(where: { $0 == ("content-type", "application/json") }) else {
+            return self
+        }
+        var reply = self
+        if let order = ListOrder(query), let items = WrittenJSON(bytes: body[...]).items {
+            reply.body = []
+            reply.body.append(order.positions(of: items), in: "[", "]") { $1 += items[$0].bytes }
+        }
+        if let columns = try Columns(query) {
+            let whole = WrittenJSON(bytes: reply.body[...])
+            reply.body = []
+            (isPage ? columns.ofPage : columns).write(whole, into: &reply.body)
+        }
+        return reply
+    }
+}
+
+extension [UInt8] {
+    /// Appends parts between brackets, with commas between them.
+    fileprivate mutating func append<Part>(
+        _ parts: [Part], in start: Unicode.Scalar, _ end: Unicode.Scalar, _ write: (Part, inout [UInt8]) -> Void
+    ) {
+        append(UInt8(ascii: start))
+        for (place, part) in parts.enumerated() {
+            if place > 0 { append(UInt8(ascii: ",")) }
+            write(part, &self)
+        }
+        append(UInt8(ascii: end))
+    }
+}

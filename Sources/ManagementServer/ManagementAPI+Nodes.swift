@@ -1,0 +1,74 @@
+internal import Access
+internal import Management
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
+
+/// `/api/nodes`, and what a node is able to do.
+extension ManagementAPI {
+    func nodes(_ request: APIRequest) async throws -> APIReply { try .json(withProcess(try await endpoint.nodes())) }
+
+    func node(_ request: APIRequest) async throws -> APIReply {
+        try .json(withProcess([try await node(named: try request.parameter("name"))])[0])
+    }
+
+    /// A node; throws 404 if there is none. Nagios' checks can only ask for "rabbit@HOST", so that name stands for the
+    /// answering node on the same host.
+    func node(named name: String) async throws -> NodeInfo {
+        let isAlias = name == "rabbit" + endpoint.address.drop { $0 != "@" }
+        return try await endpoint.nodes().first { $0.name == name || isAlias && $0.name == endpoint.address }
+            .orNotFound()
+    }
+
+    /// The endpoint's own node. Throws 404 if it is in another process.
+    func ownNode() throws(APIFailure) -> any NodeInspecting { try (endpoint as? any NodeInspecting).orNotFound() }
+
+    /// Adds the figures of the process to the running nodes. All nodes of a cluster share them.
+    func withProcess(_ nodes: [NodeInfo]) -> [NodeInfo] {
+        guard endpoint is any NodeInspecting else { return nodes }
+        let (open, most) = (OpenFiles.count, OpenFiles.most)
+        return nodes.map { node in
+            guard node.running == true else { return node }
+            var node = node
+            (node.fdUsed, node.fdTotal, node.socketsTotal) = (open, most?.files, most?.sockets)
+            node.processors = ProcessInfo.processInfo.activeProcessorCount
+            node.processID = String(ProcessInfo.processInfo.processIdentifier)
+            return node
+        }
+    }
+
+    // MARK: Feature flags and extensions
+
+    /// The feature flags of RabbitMQ 3.10 whose features Warren has, with the part of RabbitMQ that provides them.
+    private static let features: [(name: String, text: String, provider: String)] = [
+        ("drop_unroutable_metric", "Unroutable messages that are dropped are counted", "rabbitmq_management_agent"),
+        ("empty_basic_get_metric", "basic.get on an empty queue is counted", "rabbitmq_management_agent"),
+        ("implicit_default_bindings", "Bindings of the default exchange are not stored", "rabbit"),
+        ("quorum_queue", "Queues of type quorum", "rabbit"),
+        ("user_limits", "Limits for the connections and channels of a user", "rabbit"),
+        ("virtual_host_metadata", "Virtual hosts have a description and tags", "rabbit"),
+    ]
+
+    func featureFlags(_ request: APIRequest) async throws -> APIReply {
+        try .json(
+            Self.features.map {
+                [
+                    "name": $0.name, "desc": $0.text, "doc_url": "", "state": "enabled", "stability": "stable",
+                    "provided_by": $0.provider,
+                ]
+            })
+    }
+
+    /// All features are always enabled.
+    func enableFeatureFlag(_ request: APIRequest) async throws -> APIReply {
+        let name = try request.parameter("name")
+        guard Self.features.contains(where: { $0.name == name }) else { throw APIFailure.bad("unsupported") }
+        return .done
+    }
+
+    /// The extensions of RabbitMQ's web pages. Warren has no web pages.
+    func extensions(_ request: APIRequest) async throws -> APIReply { try .json([JSONValue]()) }
+}

@@ -1,0 +1,84 @@
+/// One metric of nodes, queues, channels or other subjects.
+struct Metric<Subject>: Sendable {
+    /// Without its prefix, such as "rabbitmq_".
+    let name: String
+    let help: String
+    /// The metric's value for a subject; nil if it is not known.
+    let value: @Sendable (Subject) -> Int?
+    /// Whether `value` is in milliseconds, and the metric in seconds.
+    var isInMilliseconds = false
+
+    init(_ name: String, _ help: String, isInMilliseconds: Bool = false, _ value: @escaping @Sendable (Subject) -> Int?)
+    {
+        self.name = name
+        self.help = help
+        self.isInMilliseconds = isInMilliseconds
+        self.value = value
+    }
+
+    /// The name of a counter ends in "_total" (Prometheus, "Metric and label naming").
+    var type: String { name.hasSuffix("_total") ? "counter" : "gauge" }
+}
+
+/// Metrics in Prometheus' text format 0.0.4 (https://prometheus.io/docs/instrumenting/exposition_formats/).
+struct MetricsText {
+    typealias Labels = KeyValuePairs<String, String>
+
+    private(set) var bytes: [UInt8] = []
+
+    /// Adds a line for each metric and subject.
+    mutating func add<Subject>(
+        _ metrics: [Metric<Subject>], of subjects: [Subject], prefix: String, labels: (Subject) -> Labels
+    ) {
+        guard !metrics.isEmpty else { return }
+        let written = subjects.map { Self.write(labels($0)) }
+        for metric in metrics {
+            let name = begin(metric, prefix)
+            for (subject, labels) in zip(subjects, written) {
+                if let value = metric.value(subject) { addLine(name, labels, value, metric.isInMilliseconds) }
+            }
+        }
+    }
+
+    /// Adds one line for each metric, with the sum over the subjects.
+    mutating func addSums<Subject>(_ metrics: [Metric<Subject>], of subjects: [Subject], prefix: String) {
+        for metric in metrics {
+            let name = begin(metric, prefix)
+            addLine(name, [], subjects.reduce(0) { $0 &+ (metric.value($1) ?? 0) }, metric.isInMilliseconds)
+        }
+    }
+
+    /// Writes a metric's type and help, and returns its whole name.
+    private mutating func begin(_ metric: Metric<some Any>, _ prefix: String) -> [UInt8] {
+        let name = prefix + metric.name
+        bytes += "# TYPE \(name) \(metric.type)\n# HELP \(name) \(metric.help)\n".utf8
+        return Array(name.utf8)
+    }
+
+    private mutating func addLine(_ name: [UInt8], _ labels: [UInt8], _ value: Int, _ isInMilliseconds: Bool) {
+        bytes += name
+        bytes += labels
+        bytes.append(UInt8(ascii: " "))
+        bytes += (isInMilliseconds ? String(Double(value) / 1000) : String(value)).utf8
+        bytes.append(UInt8(ascii: "\n"))
+    }
+
+    private static func write(_ labels: Labels) -> [UInt8] {
+        var text: [UInt8] = []
+        for (name, value) in labels {
+            text.append(UInt8(ascii: text.isEmpty ? "{" : ","))
+            text += name.utf8
+            text += "=\"".utf8
+            for byte in value.utf8 {
+                switch Unicode.Scalar(byte) {
+                case "\\", "\"": text += [UInt8(ascii: "\\"), byte]
+                case "\n": text += "\\n".utf8
+                default: text.append(byte)
+                }
+            }
+            text.append(UInt8(ascii: "\""))
+        }
+        if !text.isEmpty { text.append(UInt8(ascii: "}")) }
+        return text
+    }
+}

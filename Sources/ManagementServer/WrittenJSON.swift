@@ -1,0 +1,50 @@
+/// A value in the output of ``JSONWriter``, which has no blanks and no errors. It finds the parts of the value without
+/// parsing them, so that any answer can be sorted or cut to some columns.
+struct WrittenJSON {
+    let bytes: ArraySlice<UInt8>
+
+    /// The items of an array; nil for another value.
+    var items: [WrittenJSON]? { bytes.first == UInt8(ascii: "[") ? parts.map(WrittenJSON.init) : nil }
+
+    /// The fields of an object, with names as they are written between the quotes; nil for another value.
+    var fields: [(name: ArraySlice<UInt8>, value: WrittenJSON)]? {
+        guard bytes.first == UInt8(ascii: "{") else { return nil }
+        let parts = parts
+        return stride(from: 1, to: parts.count, by: 2).map {
+            (parts[$0 - 1].dropFirst().dropLast(), WrittenJSON(bytes: parts[$0]))
+        }
+    }
+
+    /// The value at a path of field names; nil if there is none.
+    subscript(path: [Substring]) -> WrittenJSON? {
+        var found = self
+        for name in path {
+            guard let field = found.fields?.first(where: { $0.name.elementsEqual(name.utf8) }) else { return nil }
+            found = field.value
+        }
+        return found
+    }
+
+    /// The texts between the commas and colons of an array or object.
+    private var parts: [ArraySlice<UInt8>] {
+        let inner = bytes.dropFirst().dropLast()
+        guard !inner.isEmpty else { return [] }
+        var parts: [ArraySlice<UInt8>] = []
+        var (start, depth, isText, isEscaped) = (inner.startIndex, 0, false, false)
+        for place in inner.indices {
+            switch inner[place] {
+            case _ where isEscaped: isEscaped = false
+            case UInt8(ascii: "\\"): isEscaped = true
+            case UInt8(ascii: "\""): isText.toggle()
+            case _ where isText: break
+            case UInt8(ascii: "["), UInt8(ascii: "{"): depth += 1
+            case UInt8(ascii: "]"), UInt8(ascii: "}"): depth -= 1
+            case UInt8(ascii: ",") where depth == 0, UInt8(ascii: ":") where depth == 0:
+                parts.append(inner[start..<place])
+                start = place + 1
+            default: break
+            }
+        }
+        return parts + [inner[start...]]
+    }
+}
