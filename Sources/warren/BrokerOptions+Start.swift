@@ -24,8 +24,13 @@ extension BrokerOptions {
         if tls != nil { ports.addTLS(nodes: nodeCount, isOnly: isTLSOnly) }
         try ports.checkOverlap(nodes: nodeCount)
         do {
-            return nodeCount == 1
-                ? try await startAlone(ports, tls, options, log) : try await startCluster(ports, tls, options, log)
+            var settings = try settings(log)
+            settings.management.tls = tls
+            let running =
+                nodeCount == 1
+                ? try await startAlone(ports, tls, options, settings)
+                : try await startCluster(ports, tls, options, settings)
+            return try await openMetrics(of: running, settings.management, isEncrypted: isTLSOnly)
         } catch let error as StorageError {
             throw Failure(error.description, .ioError)
         } catch let error as ListenError where error.isTaken {
@@ -51,10 +56,9 @@ extension BrokerOptions {
     }
 
     private func startAlone(
-        _ ports: BrokerPorts, _ tls: ServerTLS?, _ data: DataOptions?, _ log: EventLog?
+        _ ports: BrokerPorts, _ tls: ServerTLS?, _ data: DataOptions?,
+        _ settings: (node: NodeConfiguration, management: ManagementSettings)
     ) async throws -> RunningServices {
-        var settings = try settings(log)
-        settings.management.tls = tls
         let broker = try await RunningBroker.start(
             settings.node, host: bind, port: ports.amqp, amqps: ports.amqps(tls), data: data, progress: Self.progress())
         var listeners: [ManagementListener] = []
@@ -73,10 +77,9 @@ extension BrokerOptions {
     }
 
     private func startCluster(
-        _ ports: BrokerPorts, _ tls: ServerTLS?, _ data: DataOptions?, _ log: EventLog?
+        _ ports: BrokerPorts, _ tls: ServerTLS?, _ data: DataOptions?,
+        _ settings: (node: NodeConfiguration, management: ManagementSettings)
     ) async throws -> RunningServices {
-        var settings = try settings(log)
-        settings.management.tls = tls
         // A node that is down keeps its port, so reserve all ports before any node starts.
         let reserved = try ports.management.map { (ports: try reserve($0.port), isEncrypted: $0.isEncrypted) }
         let cluster = try await RunningCluster.start(

@@ -31,6 +31,11 @@ struct BrokerOptions: ParsableArguments {
         help: "Port of the management API, as RabbitMQ's, likewise; 0 means any free one.")
     var httpPort: Int?
 
+    @Option(
+        name: .customLong("metrics-port"),
+        help: "A port for Prometheus that asks for no login, likewise; RabbitMQ's is 15692. None by default.")
+    var metricsPort: Int?
+
     @Option(help: "Address to listen on.")
     var bind = "127.0.0.1"
 
@@ -72,7 +77,7 @@ struct BrokerOptions: ParsableArguments {
 
     /// The ports that the options name.
     var chosenPorts: BrokerPorts {
-        BrokerPorts(amqp: amqpPort, http: httpPort, amqps: tls.amqpsPort, https: tls.httpsPort)
+        BrokerPorts(amqp: amqpPort, http: httpPort, amqps: tls.amqpsPort, https: tls.httpsPort, metrics: metricsPort)
     }
 
     func validate() throws {

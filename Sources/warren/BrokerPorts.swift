@@ -7,10 +7,14 @@ struct BrokerPorts {
     var http: Int?
     var amqps: Int?
     var https: Int?
+    var metrics: Int?
 
     /// The ports by the names of their options.
     var named: [(option: String, port: Int?)] {
-        [("--amqp-port", amqp), ("--http-port", http), ("--amqps-port", amqps), ("--https-port", https)]
+        [
+            ("--amqp-port", amqp), ("--http-port", http), ("--amqps-port", amqps), ("--https-port", https),
+            ("--metrics-port", metrics),
+        ]
     }
 
     /// The ports of the management API.

@@ -15,6 +15,8 @@ struct RunningServices: Sendable {
     }
 
     private let brokers: Brokers
+    /// The metrics port of each node; none without `--metrics-port`.
+    var metrics: [ManagementListener] = []
 
     init(_ broker: RunningBroker, _ management: [ManagementListener]) {
         brokers = .alone(broker, management)
@@ -30,6 +32,12 @@ struct RunningServices: Sendable {
         case .alone(let broker, _): broker.endpoint
         case .cluster(let cluster, _): cluster.endpoint
         }
+    }
+
+    /// The endpoint of each node.
+    var nodeEndpoints: [EmbeddedEndpoint] {
+        guard case .cluster(let cluster, _) = brokers else { return [endpoint] }
+        return cluster.names.indices.map { cluster.endpoint(of: $0 + 1) }
     }
 
     /// "HOST:PORT" of each node for AMQP clients.
@@ -63,7 +71,10 @@ struct RunningServices: Sendable {
                 ([broker.amqpsAddress].compactMap { $0 }, management.filter(\.isEncrypted).map(\.address))
             case .cluster(let cluster, let management): (cluster.amqpsAddresses, management?.encryptedAddresses ?? [])
             }
-        let kinds = [("amqp", amqpAddresses), ("http", httpAddresses), ("amqp/ssl", amqps), ("https", https)]
+        let kinds = [
+            ("amqp", amqpAddresses), ("http", httpAddresses), ("amqp/ssl", amqps), ("https", https),
+            ("prometheus", metrics.map(\.address)),
+        ]
         return kinds.filter { !$1.isEmpty }.reduce("ready") { "\($0) \($1.0)=\($1.1.joined(separator: ","))" }
     }
 
@@ -90,6 +101,7 @@ struct RunningServices: Sendable {
 
     /// Stops everything, the management API first.
     func stop() async throws {
+        for listener in metrics { await listener.stop() }
         switch brokers {
         case .alone(let broker, let management):
             for listener in management { await listener.stop() }

@@ -12,7 +12,7 @@ struct ServeCommand: AsyncParsableCommand {
         abstract: "Run the broker alone, until SIGTERM or SIGINT.",
         discussion: """
             Prints one line when it accepts connections: ready amqp=HOST:PORT http=HOST:PORT
-            With --nodes 3 there are three of each, separated by commas.
+            With --nodes 3 there are three of each, separated by commas. --metrics-port adds prometheus=HOST:PORT.
             With --tls-certificate the line also has amqp/ssl=HOST:PORT https=HOST:PORT, and SIGHUP reads the TLS files again.
             The HTTP port takes RabbitMQ's management API: 'warren --connect http://HOST:PORT' opens the console on it.
             User and password are guest/guest, from this machine alone; --user adds another. What is durable is kept in --data, by default in
