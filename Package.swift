@@ -225,7 +225,7 @@ let package = Package(
             name: "ConformanceTests", dependencies: ["TestSupport"],
             exclude: [
                 "behaviours", "faults", "olddata", "bare_debian.py", "restart.py", "crash.py", "failover.py",
-                "failover_clusters.py",
+                "failover_clusters.py", "compare_rabbitmqadmin.py",
                 "killpoint.c", "killpoints.py", "powerloss.c", "tls",
             ],
             swiftSettings: settings),

@@ -6,8 +6,8 @@ enum Brokers {
     private static let data = Result { try TemporaryFolder() }
     private static let starting = Task {
         let folder = try data.get().path
-        async let rabbitMQ = TestBroker.rabbitMQ()
-        async let warren = TestBroker.warren(data: folder)
+        async let rabbitMQ = TestBroker.rabbitMQ(plugins: ["rabbitmq_prometheus"])
+        async let warren = TestBroker.warren(["--metrics-port", "0"], data: folder)
         return (try BehaviourRunner(try await rabbitMQ), try BehaviourRunner(try await warren))
     }
 
