@@ -54,7 +54,7 @@ extension Node {
     func deliver(reply message: PublishedMessage, to address: ReplyAddress, in host: VirtualHost) -> Bool {
         guard let record = message.record, let queue = replyQueue(at: address, in: host) else { return false }
         if let relayed = queue.relayed {
-            relayed.publish(record, message, to: [queue], from: nil, number: nil)
+            relayed.notify(record, message, to: [queue])
         } else {
             store.memory.retain(record)
             queue.enqueue(record, bodyBytes: UInt32(clamping: message.bodyBytes), flags: 0, expiry: QueueEntry.never)

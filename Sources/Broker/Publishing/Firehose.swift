@@ -85,7 +85,7 @@ final class Firehose {
         let record = node.store.allocate(key: key, header: header, bodyBytes: bodyBytes)
         node.store.copyBody(of: event.record, to: record)
         let message = PublishedMessage(record: record, bodyBytes: bodyBytes, isPersistent: false)
-        node.publish(Publish(message: message, route: route, queues: queues), from: .control)
+        node.publish(Publish(message: message, route: route, queues: queues), from: .notice)
     }
 
     /// The content header of the copy. Nil for a message that is a copy itself, and if the header exceeds a frame.

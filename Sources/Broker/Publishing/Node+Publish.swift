@@ -12,7 +12,7 @@ extension Node {
         publish.route.exchange.counters.publishOut &+= UInt64(publish.queues.count)
         if let record = publish.message.record, !isLocal(publish) {
             switch publisher {
-            case .client, .control: return send(record, of: publish, from: publisher)
+            case .client, .control, .notice: return send(record, of: publish, from: publisher)
             case .commit, .deadLetter: return post(publish, from: publisher)
             }
         }
@@ -44,7 +44,11 @@ extension Node {
         for receiver in receivers {
             switch receiver {
             case .home(let relayed, let queues):
-                relayed.publish(record, publish.message, to: queues, from: channel, number: number)
+                if case .notice = publisher {
+                    relayed.notify(record, publish.message, to: queues)
+                } else {
+                    relayed.publish(record, publish.message, to: queues, from: channel, number: number)
+                }
             case .quorum(let quorum): quorum.publish(record, publish.message, from: channel, number: number)
             }
         }

@@ -35,6 +35,8 @@ enum Publisher {
     case client(Channel)
     /// The management API.
     case control
+    /// The node itself, which waits for no answer: for a copy of the firehose, or for a direct reply.
+    case notice
     /// A transaction that is being committed, with its channel if that is open.
     case commit(TransactionEnd, Channel?)
     /// A queue on this node that dead-letters a message.
@@ -45,7 +47,7 @@ enum Publisher {
         switch self {
         case .client(let channel): channel
         case .commit(_, let channel): channel
-        case .control, .deadLetter: nil
+        case .control, .notice, .deadLetter: nil
         }
     }
 

@@ -14,6 +14,8 @@ public struct Overview: Hashable, Sendable, Codable {
     public var productVersion: String?
     /// The RabbitMQ version; for other products the one they claim to be compatible with.
     public var rabbitmqVersion: String?
+    /// The version of RabbitMQ's management plugin.
+    public var managementVersion: String?
     /// LavinMQ's version, given by LavinMQ only.
     public var lavinmqVersion: String?
     /// Warren's version, given by Warren only.
@@ -48,6 +50,7 @@ public struct Overview: Hashable, Sendable, Codable {
         case productName = "product_name"
         case productVersion = "product_version"
         case rabbitmqVersion = "rabbitmq_version"
+        case managementVersion = "management_version"
         case lavinmqVersion = "lavinmq_version"
         case warrenVersion = "warren_version"
         case ratesMode = "rates_mode"
@@ -66,6 +69,7 @@ public struct Overview: Hashable, Sendable, Codable {
         productName = container.text(.productName)
         productVersion = container.text(.productVersion)
         rabbitmqVersion = container.text(.rabbitmqVersion)
+        managementVersion = container.text(.managementVersion)
         lavinmqVersion = container.text(.lavinmqVersion)
         warrenVersion = container.text(.warrenVersion)
         ratesMode = container.text(.ratesMode)

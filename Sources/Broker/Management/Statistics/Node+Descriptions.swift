@@ -37,6 +37,7 @@ extension Node {
         overview.productName = "RabbitMQ"
         overview.productVersion = Overview.compatibleVersion
         overview.rabbitmqVersion = Overview.compatibleVersion
+        overview.managementVersion = Overview.compatibleVersion
         overview.warrenVersion = configuration.version
         overview.queueTotals = QueueTotals(
             messages: Measured(sums.ready + sums.unacked), messagesReady: Measured(sums.ready),

@@ -38,6 +38,7 @@ final class Relay {
     /// By their numbers on the relay.
     private(set) var channels: [UInt16: RelayChannel] = [:]
     private var byClient: [ChannelReference: RelayChannel] = [:]
+    private var notices: RelayChannel?
     private var deliveries = Deque<Delivery>()
     /// The metadata index that the home must have applied before it reads what is sent.
     private var neededIndex: UInt64 = 0
@@ -87,6 +88,14 @@ final class Relay {
 
     /// Opens a channel that belongs to no client, for one request of the control plane or for a `TransactionOutbox`.
     func openForControl() -> RelayChannel { open(preferring: 1, for: nil, lastEarlierTag: 0) }
+
+    /// The channel for messages that get no confirm; see `Publisher.notice`.
+    func channelForNotices() -> RelayChannel {
+        if let known = notices, channels[known.number] === known, !known.isClosing { return known }
+        let channel = openForControl()
+        notices = channel
+        return channel
+    }
 
     private func open(
         preferring number: UInt16, for reference: ChannelReference?, lastEarlierTag: UInt64

@@ -87,6 +87,21 @@ final class RelayedQueue {
         let inner = relay.openForControl()
         publishing = inner
         relay.send(ConfirmSelect(noWait: true), on: inner)
+        send(record, message, to: queues, on: inner, of: relay)
+    }
+
+    /// Sends a message whose fate this node does not learn; see `Publisher.notice`.
+    func notify(_ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue]) {
+        guard let relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: home),
+            relay.channels.count < Limits.relayChannels
+        else { return }
+        send(record, message, to: queues, on: relay.channelForNotices(), of: relay)
+    }
+
+    private func send(
+        _ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue], on inner: RelayChannel,
+        of relay: Relay
+    ) {
         for queue in queues { relay.needs(queue) }
         node.store.memory.retain(record)
         relay.outbox.append(record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: inner.number)
