@@ -4,6 +4,10 @@ public struct VhostInfo: Hashable, Sendable, Codable {
     public var name: String
     /// A text for people.
     public var description: String?
+    /// Words for people and scripts.
+    public var tags: [String]?
+    /// Whether its messages are traced (RabbitMQ, "Firehose Tracer").
+    public var tracing: Bool?
     /// The type of the queues that are declared without one; nil if the vhost names none.
     public var defaultQueueType: String?
     /// Messages over all its queues.
@@ -21,7 +25,7 @@ public struct VhostInfo: Hashable, Sendable, Codable {
     public init(name: String) { self.name = name }
 
     enum CodingKeys: String, CodingKey {
-        case name, description, messages
+        case name, description, tags, tracing, messages
         case defaultQueueType = "default_queue_type"
         case messagesReady = "messages_ready"
         case messagesUnacknowledged = "messages_unacknowledged"
@@ -33,6 +37,8 @@ public struct VhostInfo: Hashable, Sendable, Codable {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         name = try container.decode(String.self, forKey: .name)
         description = container.text(.description)
+        tags = container.lenient(.tags)
+        tracing = container.lenient(.tracing)
         let type = container.text(.defaultQueueType)
         // RabbitMQ, for none.
         defaultQueueType = type == "undefined" ? nil : type

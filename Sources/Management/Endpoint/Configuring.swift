@@ -1,0 +1,64 @@
+/// An endpoint whose users, permissions, limits, parameters and definitions can be read and changed.
+public protocol Configuring: Sendable {
+    /// The settings of some kinds, by vhost, kind and name: of one vhost or of all that the user may see, and with one
+    /// name or with any. Users come with the hashes of their passwords. Throws ``EndpointError/notFound(_:)`` if the
+    /// vhost does not exist.
+    func settings(_ kinds: [Setting.Kind], vhost: String?, name: String?) async throws(EndpointError) -> [Setting]
+
+    /// Stores settings, in place of those with the same IDs. Nothing is stored if one of them is
+    /// ``EndpointError/refused(_:reason:)``, or if its vhost or user is ``EndpointError/notFound(_:)``.
+    func set(_ settings: [Setting]) async throws(EndpointError)
+
+    /// Removes settings. One that is not there is no error.
+    func clear(_ ids: [Setting.ID]) async throws(EndpointError)
+
+    /// The definitions of the broker, or of one vhost.
+    func definitions(vhost: String?) async throws(EndpointError) -> BrokerDefinitions
+
+    /// Adds definitions to the broker, or their exchanges, queues, bindings, policies and parameters to one vhost.
+    /// Settings and policies replace those of the same name; exchanges and queues that exist stay as they are. Nothing
+    /// changes if any item is ``EndpointError/refused(_:reason:)``. After another error a part may be there, and the
+    /// same call adds the rest.
+    func add(_ definitions: BrokerDefinitions, vhost: String?) async throws(EndpointError)
+}
+
+/// An endpoint that a server offers to the broker's users, each with their own rights.
+public protocol Authorizing: Sendable {
+    /// What the server needs to let a user in; nil if there is no such user.
+    func account(of user: String) async throws(EndpointError) -> Account?
+
+    /// The same endpoint for one user. Its lists hold only what that user may see, and it throws
+    /// ``EndpointError/forbidden(_:tagNeeded:)`` for an operation that the user's permissions do not allow. The server
+    /// must check the user's tags.
+    func acting(as account: Account) -> Self
+}
+
+/// A user of the management API, and what that user may see (RabbitMQ, "Management Plugin": access and permissions).
+public struct Account: Hashable, Sendable {
+    /// The user, with the hash of the password.
+    public let user: UserInfo
+    private let tags: EndpointUser
+    private let permitted: Set<String>
+
+    /// A user who has permissions in these vhosts.
+    public init(_ user: UserInfo, vhosts: Set<String>) {
+        self.user = user
+        tags = EndpointUser(name: user.name, tags: Set(user.tags.compactMap(EndpointUser.Tag.init)))
+        permitted = vhosts
+    }
+
+    /// Whether the user has a tag, or another tag that includes it.
+    public func has(_ tag: EndpointUser.Tag) -> Bool { tags.has(tag) }
+
+    /// Whether the user has this name, byte for byte.
+    public func isNamed(_ name: String?) -> Bool { name?.utf8.elementsEqual(user.name.utf8) ?? false }
+
+    /// Whether the user sees that a vhost exists, and its limits.
+    public func sees(vhost: String) -> Bool { has(.monitoring) || permitted.contains(vhost) }
+
+    /// Whether the user sees the queues, exchanges, bindings and policies of a vhost.
+    public func sees(contentsOf vhost: String) -> Bool { has(.administrator) || permitted.contains(vhost) }
+
+    /// Whether the user sees the connections, channels and consumers of a user.
+    public func sees(clientsOf name: String?) -> Bool { has(.monitoring) || isNamed(name) }
+}
