@@ -53,7 +53,11 @@ let package = Package(
         // CRC-32C by the processor's instruction, which Swift has no way to ask for.
         .target(name: "CJournal"),
         .target(name: "Journal", dependencies: ["CJournal"], swiftSettings: settings),
-        .target(name: "Access", swiftSettings: settings),
+        // The hash functions of passwords, from the system: a package would add a quarter to the build.
+        .systemLibrary(name: "CDigest"),
+        .target(
+            name: "Access", dependencies: ["CDigest"], swiftSettings: settings,
+            linkerSettings: [.linkedLibrary("md", .when(platforms: [.linux]))]),
         .target(name: "Management", swiftSettings: settings),
         .target(name: "Raft", swiftSettings: settings + [plantedFaults]),
 
@@ -224,7 +228,8 @@ let package = Package(
         .testTarget(
             name: "ConformanceTests", dependencies: ["TestSupport"],
             exclude: [
-                "behaviours", "faults", "olddata", "bare_debian.py", "restart.py", "crash.py", "failover.py",
+                "behaviours", "definitions", "faults", "olddata", "bare_debian.py", "restart.py", "crash.py",
+                "failover.py",
                 "failover_clusters.py", "compare_rabbitmqadmin.py",
                 "killpoint.c", "killpoints.py", "powerloss.c", "tls",
             ],

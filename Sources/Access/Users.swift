@@ -1,30 +1,29 @@
-/// Who may log in: names, passwords, and from where. Every user may do everything.
+/// The users that a broker is started with. Each is an administrator who may do everything in every virtual host.
+///
+/// They are not stored, and the management API cannot change or delete them. The exception is guest with the password
+/// guest: a new broker stores that user, and it can be changed and deleted like any other.
 public struct Users: Sendable {
-    /// The default user, whose password is publicly known. It may log in only from this machine (RabbitMQ, "Access
-    /// Control": `loopback_users`).
+    /// The default user, whose password is publicly known.
     public static let guest = "guest"
 
-    private var passwords: [String: String]
+    /// Whether a new broker has guest with the password guest.
+    public private(set) var hasGuest = false
+    /// The other users, in the order in which they were added.
+    public private(set) var fixed: [(name: String, hash: PasswordHash)] = []
 
     /// Users with these passwords by name; by default only guest.
-    public init(_ passwords: [String: String] = [guest: guest]) { self.passwords = passwords }
+    public init(_ passwords: [String: String] = [guest: guest]) {
+        for (name, password) in passwords.sorted(by: { $0.key < $1.key }) { add(name, password: password) }
+    }
 
     /// Adds a user, or changes its password.
-    public mutating func add(_ name: String, password: String) { passwords[name] = password }
-
-    /// Whether a user exists and may log in from there. For a client that has proved its name by a certificate.
-    public func knows(_ name: String, isFromThisMachine: Bool) -> Bool {
-        passwords[name] != nil && (isFromThisMachine || name != Self.guest)
+    public mutating func add(_ name: String, password: String) {
+        fixed.removeAll { $0.name == name }
+        if name == Self.guest { hasGuest = password == Self.guest }
+        if name != Self.guest || !hasGuest { fixed.append((name, PasswordHash(password: password))) }
     }
 
-    /// Whether a user may log in. Every byte of the password is compared, even after the first difference, so that the
-    /// time taken does not reveal names or passwords.
-    public func accept(_ name: String, password: some Collection<UInt8>, isFromThisMachine: Bool) -> Bool {
-        let expected = Array((passwords[name] ?? "").utf8)
-        var difference = password.count ^ expected.count
-        for (place, byte) in password.enumerated() {
-            difference |= Int(byte ^ (expected.isEmpty ? 255 : expected[place % expected.count]))
-        }
-        return difference == 0 && passwords[name] != nil && (isFromThisMachine || name != Self.guest)
-    }
+    /// Whether a user may log in from there: guest only from this machine (RabbitMQ, "Access Control":
+    /// `loopback_users`).
+    public static func mayLogIn(_ name: String, isFromThisMachine: Bool) -> Bool { isFromThisMachine || name != guest }
 }

@@ -52,6 +52,8 @@ struct APIFailure: Error, Hashable {
             self = .notFound
         case .refused(_, let reason), .notBegun(_, let reason):
             self = .bad(Self.withoutCode(reason))
+        case .forbidden(_, tagNeeded: .some):
+            self = .notYours
         case .forbidden, .unauthorized:
             self.init(status: 401, error: "not_authorised", reason: "Access refused.")
         case .throttled:

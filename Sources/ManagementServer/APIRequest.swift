@@ -94,7 +94,7 @@ struct APIRequest: Sendable {
 
     /// Most values in a body. Parsed JSON takes up to 40 times the memory of its text, and the largest arguments of a
     /// queue have fewer.
-    private static let valuesMax = 131_072
+    static let valuesMax = 131_072
 
     /// About how many values there are in the body, without parsing it.
     private var valueCount: Int {
@@ -114,8 +114,8 @@ struct APIRequest: Sendable {
     }
 
     /// The body as JSON. Throws `not_json`, as RabbitMQ does, or the problem of a field.
-    func json<Value: Decodable>(_ type: Value.Type) throws(APIFailure) -> Value {
-        guard valueCount <= Self.valuesMax else { throw .bad("more than \(Self.valuesMax) values") }
+    func json<Value: Decodable>(_ type: Value.Type, valuesMax: Int = valuesMax) throws(APIFailure) -> Value {
+        guard valueCount <= valuesMax else { throw .bad("more than \(valuesMax) values") }
         do {
             // An empty body means no settings.
             return try JSONDecoder().decode(type, from: Data(body.isEmpty ? Array("{}".utf8) : body))

@@ -1,4 +1,5 @@
 internal import Access
+internal import Management
 internal import Synchronization
 
 #if canImport(FoundationEssentials)
@@ -15,15 +16,27 @@ final class BasicAuthentication: Sendable {
 
     init(_ settings: ManagementSettings) { self.settings = settings }
 
-    /// The user that the header names. Throws if the password is wrong, or if the user may not log in from there. Each
-    /// failure delays the answer longer.
-    func user(_ authorization: String?, from client: Client) async throws(APIFailure) -> String {
+    /// The user that the header names. Throws if the password is wrong, if the user may not log in from there, or has
+    /// no tag for the API. Each wrong password delays the answer longer.
+    func account(
+        _ authorization: String?, from client: Client, at endpoint: any Authorizing
+    ) async throws(APIFailure) -> Account {
         guard let authorization else { throw .unauthorized }
         let given = Self.credentials(authorization)
-        if let (name, password) = given,
-            settings.users.accept(name, password: password, isFromThisMachine: client.isOnThisMachine)
-        {
-            return name
+        if let (name, password) = given, Users.mayLogIn(name, isFromThisMachine: client.isOnThisMachine) {
+            let account: Account?
+            do {
+                account = try await settings.accounts.account(of: name, at: endpoint, for: client)
+            } catch {
+                throw APIFailure(error)
+            }
+            let hash = account.flatMap {
+                PasswordHash(base64: $0.user.passwordHash, algorithm: $0.user.hashingAlgorithm ?? "")
+            }
+            if PasswordHash.accepts(hash, password: password), let account {
+                guard account.has(.management) else { throw .refused("Not management user") }
+                return account
+            }
         }
         let now = UInt64((ContinuousClock.now - begin) / .milliseconds(1))
         let wait = failures.withLock { $0.note(given?.name ?? "", from: client.address, at: now) }

@@ -1,11 +1,11 @@
-public import Management
+internal import Management
 internal import Synchronization
 
 /// The management ports of a cluster's nodes. A port is open only while its node is alive.
 public final class ClusterManagement: Sendable {
     /// A node's endpoint and one of its management addresses.
     public struct Node: Sendable {
-        let endpoint: any Inspecting & Administering
+        let endpoint: any ServedEndpoint
         let host: String
         let port: Int
         let isEncrypted: Bool
@@ -15,7 +15,7 @@ public final class ClusterManagement: Sendable {
         /// A node and its management address; the port must not be 0. `reservation` is kept as long as the port is
         /// needed.
         public init(
-            endpoint: any Inspecting & Administering, host: String, port: Int, isEncrypted: Bool = false,
+            endpoint: any ServedEndpoint, host: String, port: Int, isEncrypted: Bool = false,
             reservation: (any Sendable)? = nil
         ) {
             self.reservation = reservation

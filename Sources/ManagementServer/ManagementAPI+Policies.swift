@@ -16,7 +16,7 @@ extension ManagementAPI {
         let id = try request.object()
         let body = try request.json([String: JSONValue].self)
         guard try await endpoint.vhosts().contains(where: { $0.name == id.vhost }) else {
-            throw APIFailure(status: 404, error: "not_found", reason: "vhost_not_found")
+            throw APIFailure.noVhost
         }
         let policy = try policy(of: body, id)
         let isKnown = try await find(id) != nil
@@ -42,7 +42,7 @@ extension ManagementAPI {
 
     /// The policy that a body describes. Fields of the wrong type are refused as RabbitMQ does; the endpoint checks the
     /// rest.
-    private func policy(of body: [String: JSONValue], _ id: ObjectID) throws -> PolicyInfo {
+    func policy(of body: [String: JSONValue], _ id: ObjectID) throws -> PolicyInfo {
         let missing = ["pattern", "definition"].filter { body[$0] == nil }
         if !missing.isEmpty {
             throw APIFailure.bad("[" + missing.map { "{key_missing,\($0)}" }.joined(separator: ",") + "]")
@@ -74,7 +74,7 @@ extension ManagementAPI {
 
 extension String {
     /// Escapes HTML characters, as RabbitMQ does in the reasons of this resource (`escape_html_tags`).
-    fileprivate var escapingMarkup: String {
+    var escapingMarkup: String {
         reduce(into: "") { text, character in
             switch character {
             case "<": text += "&lt;"

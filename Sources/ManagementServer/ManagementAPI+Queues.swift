@@ -154,9 +154,15 @@ extension ManagementAPI {
             throw APIFailure.bad("Unsupported encoding. Please use auto or base64.")
         }
         guard body.count.value > 0 else { return try .json([JSONValue]()) }
-        let messages = try await endpoint.getMessages(
-            vhost: id.vhost, queue: id.name, count: body.count.value, mode: body.ackmode,
-            truncate: body.truncate?.value)
+        let messages: [FetchedMessage]
+        do throws(EndpointError) {
+            messages = try await endpoint.getMessages(
+                vhost: id.vhost, queue: id.name, count: body.count.value, mode: body.ackmode,
+                truncate: body.truncate?.value)
+        } catch {
+            guard case .forbidden(let queue, _) = error else { throw error }
+            throw APIFailure.refused("ACCESS_REFUSED - access to \(queue) refused for user '\(request.user)'")
+        }
         return try .json(messages.map { GotMessage($0, asText: body.encoding == "auto") })
     }
 }

@@ -4,13 +4,16 @@ internal import ServerTLS
 /// RabbitMQ's management API over any endpoint: routes, shapes and status codes as RabbitMQ 3.10 has them
 /// (https://www.rabbitmq.com/docs/management, "HTTP API").
 struct ManagementAPI: Sendable {
-    let endpoint: any Inspecting & Administering
+    /// While a request is answered, it acts for the request's user.
+    private(set) var endpoint: any ServedEndpoint
+    /// That user.
+    private(set) var account: Account?
     let tls: ServerTLS?
     private let authentication: BasicAuthentication
-    let browsers: BrowserGuard
+    private let browsers: BrowserGuard
     private let httpListeners: HTTPListeners
 
-    init(endpoint: any Inspecting & Administering, _ settings: ManagementSettings = ManagementSettings()) {
+    init(endpoint: any ServedEndpoint, _ settings: ManagementSettings = ManagementSettings()) {
         self.endpoint = endpoint
         tls = settings.tls
         authentication = BasicAuthentication(settings)
@@ -19,21 +22,36 @@ struct ManagementAPI: Sendable {
     }
 
     /// Checks the headers of a request and returns its user, before the body is read. Throws if the request is refused.
-    func admit(_ request: APIRequest) async throws(APIFailure) -> String {
+    func admit(_ request: APIRequest) async throws(APIFailure) -> Account {
         if let refusal = browsers.refusal(
             authority: request.authority, origin: request.origin, contentType: request.contentType)
         {
             throw refusal
         }
-        return try await authentication.user(request.authorization, from: request.client)
+        return try await authentication.account(request.authorization, from: request.client, at: endpoint)
     }
 
     /// Answers the request of a user; never fails.
-    func reply(to request: APIRequest, from user: String) async -> APIReply {
+    func reply(to request: APIRequest, from account: Account) async -> APIReply { await answer(request, for: account) }
+
+    /// Answers a request to a metrics port, which asks for no login.
+    func scrape(_ request: APIRequest) async throws(APIFailure) -> APIReply {
+        if let refusal = browsers.refusal(authority: request.authority, origin: nil, contentType: nil) { throw refusal }
+        guard request.root == .metrics else { throw .notFound }
+        return await answer(request, for: nil)
+    }
+
+    /// Without an account nothing is checked.
+    private func answer(_ request: APIRequest, for account: Account?) async -> APIReply {
         do {
             var (route, request) = try Self.routes.find(request)
-            request.user = user
-            let reply = try await route.answer(self)(request)
+            var api = self
+            if let account {
+                request.user = account.user.name
+                (api.endpoint, api.account) = (endpoint.acting(as: account), account)
+                try await api.authorize(account, for: route.need, vhost: request.parameters["vhost"])
+            }
+            let reply = try await route.answer(api)(request)
             return route.method == .get ? try reply.shaped(by: request.query) : reply
         } catch let failure as APIFailure where failure == .notAllowed {
             return Self.routes.listMethods(for: request)
@@ -57,13 +75,6 @@ struct ManagementAPI: Sendable {
         return overview
     }
 
-    private struct WhoAmI: Encodable {
-        var name: String
-        var tags = ["administrator"]
-    }
-
-    func whoAmI(_ request: APIRequest) async throws -> APIReply { try .json(WhoAmI(name: request.user)) }
-
     // MARK: Vhosts
 
     func vhosts(_ request: APIRequest) async throws -> APIReply {
@@ -72,13 +83,6 @@ struct ManagementAPI: Sendable {
 
     func vhost(_ request: APIRequest) async throws -> APIReply {
         try .json(try await find(vhost: try request.parameter("vhost")))
-    }
-
-    func declareVhost(_ request: APIRequest) async throws -> APIReply {
-        let name = try request.parameter("vhost")
-        let isKnown = try await endpoint.vhosts().contains { $0.name == name }
-        try await endpoint.declareVhost(name: name)
-        return isKnown ? .done : .created
     }
 
     func deleteVhost(_ request: APIRequest) async throws -> APIReply {

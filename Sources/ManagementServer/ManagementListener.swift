@@ -10,6 +10,9 @@ internal import NIOPosix
     internal import Darwin
 #endif
 
+/// What an endpoint must be able to do for the management API.
+public typealias ServedEndpoint = Inspecting & Administering & Configuring & Authorizing
+
 /// An HTTP port that offers RabbitMQ's management API for an endpoint.
 ///
 /// ```swift
@@ -53,7 +56,7 @@ public final class ManagementListener: Sendable {
     /// Opens the port; 0 means any free one. Throws ``ManagementListenError`` when it cannot be opened. An
     /// encrypted port speaks HTTPS, and needs ``ManagementSettings/tls``.
     public static func start(
-        _ endpoint: any Inspecting & Administering, host: String = "127.0.0.1", port: Int = 0,
+        _ endpoint: any ServedEndpoint, host: String = "127.0.0.1", port: Int = 0,
         isEncrypted: Bool = false,
         settings: ManagementSettings = ManagementSettings()
     ) async throws -> ManagementListener {

@@ -1,10 +1,7 @@
-public import Access
 public import ServerTLS
 
-/// Who may use a management port, and under which name.
+/// Under which names a management port is reached, and what it reports and limits.
 public struct ManagementSettings: Sendable {
-    /// Who may log in.
-    public var users: Users
     /// Names of this machine that clients use besides "localhost" and its own.
     public var hostNames: [String]
     /// Called for each refused login, with the user name and the client's address.
@@ -21,10 +18,11 @@ public struct ManagementSettings: Sendable {
     public var tls: ServerTLS?
     /// Called when a connection is closed because its client does not speak HTTP, with its address and the reason.
     public var connectionClosed: @Sendable (_ address: String, _ reason: String) -> Void = { _, _ in }
+    /// Shared by all ports with these settings.
+    let accounts = KnownAccounts()
 
-    /// Guest and this machine's own names unless told otherwise.
-    public init(users: Users = Users(), hostNames: [String] = [], bodies: RequestBodies = RequestBodies()) {
-        self.users = users
+    /// This machine's own names unless told otherwise.
+    public init(hostNames: [String] = [], bodies: RequestBodies = RequestBodies()) {
         self.hostNames = hostNames
         self.bodies = bodies
     }

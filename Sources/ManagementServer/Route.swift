@@ -7,9 +7,11 @@ struct Route: Sendable {
     let method: APIRequest.Method
     let path: String
     let answer: Answer
+    let need: Need
     private let parts: [Substring]
 
-    init(_ method: APIRequest.Method, _ path: String, _ answer: @escaping Answer) {
+    init(_ method: APIRequest.Method, _ path: String, _ answer: @escaping Answer, needs need: Need = .management) {
+        self.need = need
         self.method = method
         self.path = path
         self.answer = answer

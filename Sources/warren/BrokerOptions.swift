@@ -39,7 +39,7 @@ struct BrokerOptions: ParsableArguments {
     @Option(help: "Address to listen on.")
     var bind = "127.0.0.1"
 
-    @Option(help: "A user besides guest, who may do everything. Only this machine lets guest in.")
+    @Option(help: "An administrator besides the stored users, who may do everything. Only this machine lets guest in.")
     var user: String?
 
     @Option(name: .customLong("password-file"), help: "A file whose first line is the password of --user.")
@@ -118,7 +118,7 @@ struct BrokerOptions: ParsableArguments {
                 throw Failure("--password-file \(passwordFile): \(error.reason)", .usage)
             }
         }
-        var management = ManagementSettings(users: users, hostNames: httpHosts)
+        var management = ManagementSettings(hostNames: httpHosts)
         var node = NodeConfiguration(
             users: users, memoryLimit: memoryLimitMiB << 20, seed: .random(in: .min ... .max), version: Self.version)
         node.memoryElsewhere = { [bodies = management.bodies] in bodies.bytes }
@@ -137,8 +137,8 @@ struct BrokerOptions: ParsableArguments {
         guard bind != "localhost", !ThisMachine.isSource(bind, of: nil) else { return nil }
         guard let user else {
             return """
-                warren: other machines can connect to \(bind), and nobody can log in from there: they do not let guest in. \
-                Add a user with --user NAME --password-file FILE
+                warren: other machines can connect to \(bind), but guest cannot log in from there. If the broker has no \
+                other user, add one with --user NAME --password-file FILE
                 """
         }
         return "warren: other machines can connect to \(bind), and log in as \(user)"

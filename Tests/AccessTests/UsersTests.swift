@@ -3,24 +3,36 @@ import Testing
 
 @Suite("Users")
 struct UsersTests {
-    private let users = Users(["guest": "guest", "ann": "secret", "none": ""])
-
-    @Test("only the whole password of a user lets in")
-    func passwords() {
-        for (name, password, isRight) in [
-            ("ann", "secret", true), ("ann", "secre", false), ("ann", "secrets", false), ("ann", "", false),
-            ("ann", "secretsecret", false), ("Ann", "secret", false), ("bob", "", false), ("none", "", true),
-            ("none", "x", false), ("", "", false),
-        ] {
-            #expect(
-                users.accept(name, password: password.utf8, isFromThisMachine: false) == isRight, "\(name) \(password)")
+    @Test("only the whole password matches its hash", arguments: PasswordHash.Algorithm.allCases)
+    func passwords(algorithm: PasswordHash.Algorithm) {
+        let hash = PasswordHash(password: "secret", algorithm: algorithm)
+        for password in ["secret", "secre", "secrets", "", "secretsecret", "Secret"] {
+            #expect(PasswordHash.accepts(hash, password: password.utf8) == (password == "secret"), "\(password)")
         }
+    }
+
+    @Test("a hash is made as in RabbitMQ's example")
+    func example() {
+        // RabbitMQ, "Credentials and Passwords": computing password hashes.
+        let hash = PasswordHash(password: "test12", salt: 0x908D_C60A)
+        #expect(hash.base64 == "kI3GCqW5JLMJa4iX1lo7X4D6XbYqlLgxIs30+P6tENUV2POR")
+    }
+
+    @Test("no password matches an unknown user, or a hash that is empty or cut short")
+    func noHash() throws {
+        let whole = PasswordHash(password: "")
+        for length in [0, 4, 8, 44] {
+            let hash = try #require(
+                PasswordHash(base64: String(whole.base64.prefix(length)), algorithm: whole.algorithm.rawValue))
+            #expect(!PasswordHash.accepts(hash, password: []))
+        }
+        #expect(!PasswordHash.accepts(nil, password: []))
     }
 
     @Test("guest gets in from this machine alone")
     func guest() {
-        #expect(users.accept("guest", password: "guest".utf8, isFromThisMachine: true))
-        #expect(!users.accept("guest", password: "guest".utf8, isFromThisMachine: false))
+        #expect(Users.mayLogIn("guest", isFromThisMachine: true) && Users.mayLogIn("ann", isFromThisMachine: false))
+        #expect(!Users.mayLogIn("guest", isFromThisMachine: false))
     }
 
     @Test("a client is on this machine where its connection has not left it")

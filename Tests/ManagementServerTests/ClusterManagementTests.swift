@@ -1,5 +1,5 @@
 import AMQPServer
-import Access
+import Broker
 import Foundation
 import Management
 import ManagementClient
@@ -37,11 +37,26 @@ struct ClusterManagementTests {
         try result.get()
     }
 
-    private func api(_ endpoint: any Inspecting & Administering) -> ManagementAPI {
-        ManagementAPI(endpoint: endpoint, ManagementSettings(users: Users(["guest": "guest", "ann": "guest"])))
-    }
+    private func api(_ endpoint: any ServedEndpoint) -> ManagementAPI { ManagementAPI(endpoint: endpoint) }
 
     private func text(_ reply: APIReply) -> String { String(decoding: reply.body, as: UTF8.self) }
+
+    @Test("a user is known on every node, and can resume the nodes after pausing all of them")
+    func allPaused() async throws {
+        try await withCluster { cluster in
+            try await cluster.endpoint.set([.user(UserInfo(name: "ann", password: "guest", tags: ["administrator"]))])
+            let api = api(cluster.endpoint(of: 3))
+            func inject(_ fault: String, _ node: String, password: String = "guest") async throws -> Int {
+                let body = #"{"node": "\#(node)", "fault": "\#(fault)"}"#
+                return await api.reply(
+                    to: try request("POST /api/warren/faults", body: body, user: "ann", password: password)
+                ).status
+            }
+            for node in cluster.names.reversed() { #expect(try await inject("pause", node) == 204) }
+            #expect(try await inject("resume", cluster.names[0], password: "wrong") == 401)
+            for node in cluster.names { #expect(try await inject("resume", node) == 204) }
+        }
+    }
 
     @Test("leaders of quorum queues are spread over the nodes when that is asked for")
     func rebalance() async throws {
@@ -121,6 +136,7 @@ struct ClusterManagementTests {
         try await withCluster { cluster in
             let api = api(cluster.endpoint)
             let body = #"{"node":"warren1@localhost","fault":"crash"}"#
+            try await cluster.endpoint.set([.user(UserInfo(name: "ann", password: "guest", tags: ["administrator"]))])
             let remote = await api.reply(
                 to: try request("POST /api/warren/faults", body: body, user: "ann", isFromThisMachine: false))
             #expect(remote.status == 403)

@@ -16,7 +16,7 @@ struct HealthTests {
     private struct Checks {
         let api: ManagementAPI
 
-        init(_ endpoint: any Inspecting & Administering) { api = ManagementAPI(endpoint: endpoint) }
+        init(_ endpoint: any ServedEndpoint) { api = ManagementAPI(endpoint: endpoint) }
 
         func ask(_ name: String) async throws -> (status: Int, fields: [String: JSONValue]) {
             let reply = try await api.reply(to: .get, name.hasPrefix("/") ? name : "/api/health/checks/\(name)")

@@ -11,7 +11,7 @@ import Testing
 @Suite("Metrics for Prometheus, and the figures of nodes and queues", .timeLimit(.minutes(2)))
 struct MetricsTests {
     /// The values by name and labels. Checks that each line has its type before it, and comes once.
-    private func scrape(_ endpoint: any Inspecting & Administering, _ path: String) async throws -> [String: Double] {
+    private func scrape(_ endpoint: any ServedEndpoint, _ path: String) async throws -> [String: Double] {
         let reply = try await ManagementAPI(endpoint: endpoint).reply(to: .get, path)
         #expect(reply.status == 200)
         var (values, types) = ([String: Double](), [Substring]())

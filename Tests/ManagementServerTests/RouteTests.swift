@@ -1,4 +1,6 @@
 import AMQPServer
+import Broker
+import Management
 import Testing
 
 @testable import ManagementServer
@@ -37,8 +39,9 @@ import Testing
     func answers() async throws {
         let broker = try await RunningBroker.start(port: nil)
         let api = ManagementAPI(endpoint: broker.endpoint)
+        let guest = try #require(try await broker.endpoint.account(of: "guest"))
         for route in ManagementAPI.routes {
-            let reply = await api.reply(to: try request(route.method, route), from: "guest")
+            let reply = await api.reply(to: try request(route.method, route), from: guest)
             #expect(
                 reply.status != 500,
                 "\(route.method.rawValue) \(route.path): \(String(decoding: reply.body, as: UTF8.self))")

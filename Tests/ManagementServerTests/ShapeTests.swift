@@ -1,5 +1,4 @@
 import AMQPServer
-import Access
 import Foundation
 import Management
 import Testing
@@ -175,8 +174,7 @@ import Testing
     @Test("without the right password nothing is answered")
     func authentication() async throws {
         let broker = try await RunningBroker.start(port: nil)
-        let api = ManagementAPI(
-            endpoint: broker.endpoint, ManagementSettings(users: Users(["guest": "guest", "none": ""])))
+        let api = ManagementAPI(endpoint: broker.endpoint)
         for password in ["", "gues", "guestguest", "Guest"] {
             let reply = await api.reply(to: try request("GET /api/overview", password: password))
             #expect(reply.status == 401)

@@ -17,8 +17,9 @@ enum ImportTable {
 
     static let rows: [String: Row] = [
         // The lowest modules: they import no other Swift module of this package.
-        "Access": Row(),
+        "Access": Row(["CDigest"]),
         "AMQP": Row(),
+        "CDigest": Row(),
         "CJournal": Row(),
         "CNcurses": Row(),
         "CMalloc": Row(),

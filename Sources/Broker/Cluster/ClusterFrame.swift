@@ -14,6 +14,9 @@ struct ClusterFrame {
         case memberLost = 8
         /// The sender serves clients, and has applied the metadata up to the index that the group field holds.
         case metadataApplied = 9
+        /// The group field holds how many connections or channels a vhost or a user has on the sender. The payload is the
+        /// `ClientCounts.Kind` 1 and the name.
+        case clientCount = 10
         /// Commands for the leader of a quorum queue; see `QuorumBatch`.
         case quorumCommands = 16
         /// Confirms, answers and deliveries from the leader of a quorum queue; see `QuorumReply`.

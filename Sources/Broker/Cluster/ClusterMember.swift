@@ -18,6 +18,8 @@ final class ClusterMember {
     /// Whether clients may use the node. It is true once the metadata has caught up with everything that was committed
     /// before this node started or came back to a majority.
     fileprivate(set) var isServing = false
+    /// Whether the node has served clients since it started. Until then its metadata may be of any age.
+    private(set) var hasServed = false
     /// Whether more than half of the nodes are up, as far as this node knows.
     private(set) var hasMajority: Bool
     /// Messages from the journal, by queue id, until the metadata has caught up and names their queues.
@@ -117,6 +119,9 @@ final class ClusterMember {
         case .metadataApplied:
             monitor.heard(from: peer)
             metadata.peerApplied(peer, upTo: frame.group)
+        case .clientCount:
+            monitor.heard(from: peer)
+            try node.clientCounts.take(frame, from: peer)
         case .relayOpen, .relayBytes, .relayWindow, .relayClosed:
             monitor.heard(from: peer)
             try relays.take(frame, from: peer)
@@ -157,10 +162,12 @@ final class ClusterMember {
             case .down(let peer):
                 node.replicas.peerDown(peer)
                 node.quorum.peerDown(peer)
+                node.clientCounts.peerDown(peer)
             case .up(let peer, let incarnation):
                 node.replicas.peerUp(peer, incarnation: incarnation)
                 metadata.peerUp(peer)
                 node.quorum.peerUp(peer)
+                node.clientCounts.peerUp()
                 node.rollForward.noteAll()
                 endsDue.removeAll { $0.peer == peer }
                 upHomes.removeAll { $0.node == peer }
@@ -248,6 +255,7 @@ final class ClusterMember {
             links[place].write(heartbeat, upNodes: peersUp)
         }
         heard.removeAll()
+        tellClientCounts(of: node)
         tellApplied()
         for place in links.indices { links[place].flush(configuration.transport) }
     }
@@ -306,6 +314,7 @@ final class ClusterMember {
         if metadata.replica.areOthersLost { metadata.replica.othersAreTold() }
         guard !isServing, hasMajority else { return }
         isServing = true
+        hasServed = true
         node.report(.serves(true))
         node.restartLifetimes()
         for (id, messages) in recovered.sorted(by: { $0.key < $1.key }) {

@@ -1,6 +1,7 @@
 internal import AMQP
 internal import DequeModule
 internal import Journal
+internal import Management
 internal import Raft
 
 /// The replicated metadata: one Raft group of all nodes, whose commands are `MetadataCommand`s.
@@ -386,6 +387,8 @@ extension TopologyChange {
         case .unbind(let host, let exchange, _): "unbind from exchange '\(exchange)' in vhost '\(host)'"
         case .setPolicy(let host, let policy): "set policy '\(policy.name)' in vhost '\(host)'"
         case .clearPolicy(let host, let name): "clear policy '\(name)' in vhost '\(host)'"
+        case .setSetting(let setting): "set \(setting.id)"
+        case .clearSetting(let id): "clear \(id)"
         }
     }
 }

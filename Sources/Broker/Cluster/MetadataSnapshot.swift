@@ -86,10 +86,11 @@ struct MetadataSnapshot {
 extension Node {
     /// The changes that make the whole topology, in an order in which they can be applied.
     var wholeTopology: [IndexedChange] {
-        var changes: [IndexedChange] = []
+        var changes = settingChanges(of: nil)
         if virtualHosts["/"] == nil { changes.append((topologyIndex, .deleteVirtualHost(name: "/"))) }
         for host in sortedVirtualHosts {
             changes.append((topologyIndex, .declareVirtualHost(name: host.name)))
+            changes += settingChanges(of: host)
             // Policies come before the queues and exchanges that they apply to, so that these have them from the
             // beginning.
             for policy in host.policies.sorted {
@@ -134,8 +135,10 @@ extension Node {
                 keptBindings[host, default: [:]][.exchange(exchange), default: []].insert(binding)
             case .setPolicy(let host, let policy): keptPolicies[host, default: []].append(policy)
             case .deleteVirtualHost, .deleteExchange, .deleteQueue, .unbind, .clearPolicy: break
+            case .setSetting, .clearSetting: break
             }
         }
+        clearSettings(missingIn: snapshot)
         for host in sortedVirtualHosts {
             guard keptHosts.contains(host.name) else {
                 _ = apply(.deleteVirtualHost(name: host.name), index: snapshot.index)

@@ -267,8 +267,14 @@ final class Channel {
 
     // MARK: Waiting
 
-    /// Asks the node for something and suspends the channel until the answer.
+    /// Asks the node for something and suspends the channel until the answer. Closes the channel instead if its user may
+    /// not ask for that.
     func ask(_ request: Request, for method: Method, noWait: Bool) {
+        do throws(ProtocolException) {
+            if !connection.isRelay { try connection.rights.check(request) }
+        } catch {
+            return fail(error)
+        }
         waiting = .request(method, noWait: noWait)
         node.submit(request, from: .channel(reference), in: connection.virtualHost)
     }

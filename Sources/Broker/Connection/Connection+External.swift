@@ -11,7 +11,7 @@ extension Connection {
 
     /// Logs in the user that the certificate names. The client's response is ignored, as in RabbitMQ.
     func logIn(by tls: ClientTLS) {
-        guard let name = tls.user, node.configuration.users.knows(name, isFromThisMachine: isFromThisMachine) else {
+        guard let name = tls.user, node.user(named: name, isFromThisMachine: isFromThisMachine) != nil else {
             return refuse(tls.user ?? "", mechanism: Self.external)
         }
         admit(name, mechanism: Self.external)

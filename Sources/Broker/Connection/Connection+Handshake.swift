@@ -48,8 +48,12 @@ extension Connection {
                 throw ProtocolException(
                     .notAllowed, "connection refused: node connection limit (\(limit)) is reached")
             }
+            failingMethod = method.id
+            try checkOpening(host)
+            failingMethod = nil
             virtualHost = host
             phase = .open
+            recount()
             node.watch(self)
             send(ConnectionOpenOK(), on: 0)
         case (_, .connectionClose):
@@ -102,9 +106,7 @@ extension Connection {
         clientProperties = startOK.clientProperties
         if startOK.mechanism == Self.external, let tls { return logIn(by: tls) }
         let found = try Credentials(startOK)
-        guard let credentials = found,
-            node.configuration.users.accept(
-                credentials.user, password: credentials.password, isFromThisMachine: isFromThisMachine)
+        guard let credentials = found, node.accepts(credentials, isFromThisMachine: isFromThisMachine)
         else { return refuse(found?.user ?? "", mechanism: startOK.mechanism) }
         admit(credentials.user, mechanism: startOK.mechanism)
     }

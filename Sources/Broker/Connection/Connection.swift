@@ -29,6 +29,10 @@ public final class Connection {
     var user = ""
     /// How it authenticated.
     var mechanism = ""
+    /// The user's rights when they were last needed; see `rights`.
+    @exclusivity(unchecked) var knownRights: Rights?
+    /// What the connection adds to `Node.clientCounts`.
+    var counted = (connections: 0, channels: 0)
     /// The error for a refused login, and when to send it.
     var refusal: (exception: ProtocolException, time: Instant)?
     @exclusivity(unchecked) var virtualHost: VirtualHost
@@ -175,11 +179,13 @@ public final class Connection {
                 .notAllowed,
                 "number of channels opened (\(channels.count)) has reached the negotiated channel_max (\(channelMax))")
         }
+        try checkChannelLimit()
         failingMethod = nil
         openings += 1
         if !isRelay { node.channelsOpened += 1 }
         let channel = Channel(number: frame.channel, opening: openings, connection: self)
         channels[frame.channel] = channel
+        recount()
         latest = channel
         send(ChannelOpenOK(), on: frame.channel)
         return frame.byteCount
@@ -334,6 +340,7 @@ public final class Connection {
     func forget(_ channel: Channel) {
         if channels[channel.number] === channel { channels[channel.number] = nil }
         if latest === channel { latest = nil }
+        if counted.connections > 0 { recount() }
     }
 
     func channel(_ reference: ChannelReference) -> Channel? {

@@ -40,6 +40,11 @@ struct ProtocolException: Error {
                 + "current is \(current)")
     }
 
+    static func wrongUserID(_ named: String, _ user: String) -> ProtocolException {
+        ProtocolException(
+            .preconditionFailed, "user_id property set to '\(named)' but authenticated user was '\(user)'")
+    }
+
     static func unknownDeliveryTag(_ tag: UInt64) -> ProtocolException {
         ProtocolException(.preconditionFailed, "unknown delivery tag \(tag)")
     }

@@ -17,7 +17,7 @@ extension Node {
                 "per_consumer_qos": .boolean(true),
                 "authentication_failure_close": .boolean(true),
             ]),
-            "cluster_name": .string(configuration.name),
+            "cluster_name": .string(clusterName),
             "information": .string("Warren \(configuration.version). Licensed under the Apache License 2.0"),
             "platform": .string("Swift"),
             "product": .string("RabbitMQ"),

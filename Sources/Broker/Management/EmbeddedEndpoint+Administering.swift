@@ -4,7 +4,7 @@ public import Management
 
 /// Changes to vhosts, exchanges, bindings, messages and connections.
 extension EmbeddedEndpoint {
-    /// Declares a vhost with the exchanges that every vhost has.
+    /// Declares a vhost with the exchanges that every vhost has. Guest, if that user exists, may do everything in it.
     public func declareVhost(name: String) async throws(EndpointError) {
         let resource = "vhost '\(name)'"
         if name.isEmpty || name.utf8.count > 255 { throw .refused(resource, reason: "a name has 1 to 255 bytes") }
@@ -64,7 +64,7 @@ extension EmbeddedEndpoint {
         _ = try await carryOut(.unbind(exchange: binding.source, wanted), in: binding.vhost, about: resource)
     }
 
-    private static func resource(of binding: BindingInfo) throws(EndpointError) -> String {
+    static func resource(of binding: BindingInfo) throws(EndpointError) -> String {
         let resource =
             "the binding from '\(binding.source)' to '\(binding.destination)' in vhost '\(binding.vhost)'"
         if binding.source.isEmpty || binding.destination.isEmpty {
@@ -81,6 +81,7 @@ extension EmbeddedEndpoint {
     ) async throws(EndpointError) -> Bool {
         let resource = Self.title(exchange: exchange, vhost)
         let content = try EncodedMessage(message, exchange: exchange, about: resource)
+        try await permit(message, vhost: vhost, exchange: exchange, about: resource)
         let routed: Result<Bool, EndpointError> = try await ask { node, reply in
             node.publish(content, vhost: vhost, exchange: exchange, about: resource, reply)
         }
@@ -92,6 +93,7 @@ extension EmbeddedEndpoint {
         vhost: String, queue: String, count: Int, mode: AckMode, truncate: Int?
     ) async throws(EndpointError) -> [FetchedMessage] {
         let resource = Self.title(queue: queue, vhost)
+        try await permit(.get(queue: queue, noAck: false), in: vhost, about: resource)
         let fetched: Result<[FetchedMessage], EndpointError> = try await ask(try await home(of: queue, vhost)) {
             node, reply in
             guard let found = node.virtualHosts[vhost]?.queuesByName[queue] else {
@@ -117,21 +119,24 @@ extension EmbeddedEndpoint {
 
     /// Closes a client's connection; the client is told the reason (320 CONNECTION_FORCED).
     public func closeConnection(name: String, reason: String) async throws(EndpointError) {
-        let found: [Bool] = try await askAll { node, reply in
+        // For each node whether it has closed the connection; nil if it does not have it.
+        let found: [Bool?] = try await askAll { node, reply in
             guard let connection = node.clientConnections.first(where: { $0.name == name }) else {
-                return reply(false)
+                return reply(.some(nil))
             }
+            if let account, !account.has(.administrator), !account.isNamed(connection.user) { return reply(false) }
             connection.fail(ProtocolException(.connectionForced, reason))
             node.noteDirty(connection)
             reply(true)
         }
+        if found.contains(false) { throw .forbidden("connection '\(name)'", tagNeeded: "administrator") }
         guard found.contains(true) else { throw .notFound("connection '\(name)'") }
     }
 }
 
 extension Binding {
     /// The binding as the management API describes it.
-    fileprivate init(_ info: BindingInfo, about resource: String) throws(EndpointError) {
+    init(_ info: BindingInfo, about resource: String) throws(EndpointError) {
         self.init(
             destination: info.destinationType == .queue ? .queue(info.destination) : .exchange(info.destination),
             routingKey: Array(info.routingKey.utf8), arguments: try FieldTable(info.arguments, about: resource))

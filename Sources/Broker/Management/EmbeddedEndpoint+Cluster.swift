@@ -112,7 +112,6 @@ extension EmbeddedEndpoint {
             whole.objectTotals.channels = Self.sum(whole.objectTotals.channels, part.objectTotals.channels)
             whole.objectTotals.consumers = Self.sum(whole.objectTotals.consumers, part.objectTotals.consumers)
         }
-        whole.clusterName = "warren"
         whole.listeners = cluster.members.flatMap(\.listeners)
         return whole
     }

@@ -7,7 +7,7 @@ extension EmbeddedEndpoint {
     public func exchanges(_ request: ListRequest) async throws(EndpointError) -> Page<ExchangeInfo> {
         let lists: [[ExchangeInfo]] = try await askAll { node, reply in
             reply(
-                node.sortedVirtualHosts.flatMap { host in
+                node.sortedVirtualHosts.filter { sees(contentsOf: $0.name) }.flatMap { host in
                     host.sortedExchanges.map { node.info(of: $0, in: host) }
                 })
         }
@@ -52,7 +52,7 @@ extension EmbeddedEndpoint {
             var infos: [ConnectionInfo] = []
             node.visitConnections({ infos.append(node.info(of: $0)) }, finished: { reply(infos) })
         }
-        return request.page(of: all.flatMap { $0 }, name: \.name, vhost: \.vhost)
+        return request.page(of: all.joined().filter { sees(clientsOf: $0.user) }, name: \.name, vhost: \.vhost)
     }
 
     /// One page of the channels, by connection and number.
@@ -62,7 +62,7 @@ extension EmbeddedEndpoint {
             node.visitChannels(
                 { infos.append(node.info(of: $0, withConsumers: false)) }, finished: { reply(infos) })
         }
-        return request.page(of: all.flatMap { $0 }, name: \.name, vhost: \.vhost)
+        return request.page(of: all.joined().filter { sees(clientsOf: $0.user) }, name: \.name, vhost: \.vhost)
     }
 
     /// One channel with its consumers.
@@ -76,6 +76,7 @@ extension EmbeddedEndpoint {
             reply(.some(nil))
         }
         guard let channel = found.compactMap({ $0 }).first else { throw .notFound("channel '\(name)'") }
+        guard sees(clientsOf: channel.user) else { throw .forbidden("channel '\(name)'", tagNeeded: "monitoring") }
         return channel
     }
 
@@ -94,7 +95,7 @@ extension EmbeddedEndpoint {
                     infos += queue.subscribed.map(node.info(of:))
                 }, finished: { reply(infos) })
         }
-        return lists.flatMap { $0 }
+        return lists.joined().filter { sees(clientsOf: $0.channelDetails?.user) }
     }
 
     /// The vhosts, by name.
@@ -107,6 +108,11 @@ extension EmbeddedEndpoint {
                     reply(
                         node.sortedVirtualHosts.map { host in
                             var info = VhostInfo(name: host.name)
+                            let metadata = host.metadata
+                            info.description = metadata.description
+                            info.tags = metadata.tags
+                            info.defaultQueueType = metadata.defaultQueueType
+                            info.tracing = host.isTracing
                             let sum = sums[host.name] ?? QueueSums()
                             info.messagesReady = sum.ready
                             info.messagesUnacknowledged = sum.unacked
@@ -115,7 +121,7 @@ extension EmbeddedEndpoint {
                         })
                 })
         }
-        return Self.combined(lists)
+        return Self.combined(lists).filter { account?.sees(vhost: $0.name) ?? true }
     }
 }
 

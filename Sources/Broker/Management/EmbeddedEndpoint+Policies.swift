@@ -14,22 +14,12 @@ extension EmbeddedEndpoint {
                     }))
         }
         guard case .some(.some(let policies)) = found else { throw .notFound("vhost '\(vhost ?? "")'") }
-        return policies
+        return policies.filter { sees(contentsOf: $0.vhost) }
     }
 
     /// Sets a policy, in place of one of the same name. Throws `EndpointError.refused` with RabbitMQ's words.
     public func setPolicy(_ policy: PolicyInfo) async throws(EndpointError) {
-        let resource = Self.title(policy: policy.name, policy.vhost)
-        if policy.name.isEmpty || policy.name.utf8.count > 255 {
-            throw .refused(resource, reason: "a name has 1 to 255 bytes")
-        }
-        if let refusal = policy.refusal { throw .refused(resource, reason: refusal) }
-        guard let target = Policy.Target(rawValue: policy.appliesTo) else {
-            throw .refused(resource, reason: "'\(policy.appliesTo)' is nothing that a policy applies to")
-        }
-        let settings = Policy(
-            name: policy.name, pattern: policy.pattern, appliesTo: target, priority: Int64(policy.priority),
-            definition: try FieldTable(policy.definition, about: resource))
+        let settings = try Policy(checking: policy)
         try await change(.setPolicy(virtualHost: policy.vhost, settings), about: "vhost '\(policy.vhost)'")
     }
 
@@ -41,6 +31,29 @@ extension EmbeddedEndpoint {
     }
 
     static func title(policy name: String, _ vhost: String) -> String { "policy '\(name)' in vhost '\(vhost)'" }
+}
+
+extension Policy {
+    /// A policy of the management API that is valid. Throws `EndpointError.refused` with RabbitMQ's words.
+    init(checking policy: PolicyInfo) throws(EndpointError) {
+        let resource = EmbeddedEndpoint.title(policy: policy.name, policy.vhost)
+        if policy.name.isEmpty || policy.name.utf8.count > 255 {
+            throw .refused(resource, reason: "a name has 1 to 255 bytes")
+        }
+        if let refusal = policy.refusal { throw .refused(resource, reason: refusal) }
+        try self.init(policy)
+    }
+
+    /// A policy of the management API, whatever its settings are.
+    init(_ policy: PolicyInfo) throws(EndpointError) {
+        let resource = EmbeddedEndpoint.title(policy: policy.name, policy.vhost)
+        guard let target = Policy.Target(rawValue: policy.appliesTo) else {
+            throw .refused(resource, reason: "'\(policy.appliesTo)' is nothing that a policy applies to")
+        }
+        self.init(
+            name: policy.name, pattern: policy.pattern, appliesTo: target, priority: Int64(policy.priority),
+            definition: try FieldTable(policy.definition, about: resource))
+    }
 }
 
 extension PolicyInfo {

@@ -7,7 +7,7 @@ extension EmbeddedEndpoint {
     public func queues(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
         let keys = try await rows(perSlice: Limits.countedPerSlice, of: { $0.queueList.slots }) { node, queue, up in
             node.sortKey(of: queue, by: request.sort, up: up)
-        }
+        }.filter { sees(contentsOf: $0.value.id.vhost) }
         let page = try request.positions(among: keys.map(\.value))
         let ids = page.items.map { keys[$0].id }
         let infos = try await rows(perSlice: Limits.listedPerSlice, of: { ids.lazy.map($0.queue(id:)) }) {

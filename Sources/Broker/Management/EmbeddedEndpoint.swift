@@ -14,6 +14,8 @@ public struct EmbeddedEndpoint: Inspecting, Administering {
     private let version: String
     /// Where a single node accepts clients.
     let listeners: [Listener]
+    /// The user that the endpoint acts for; nil for the program that runs the broker, which may do everything.
+    var account: Account?
     /// Called after each purge through this endpoint, with the names of the vhost and the queue.
     public var onPurge: (@Sendable (_ vhost: String, _ name: String) -> Void)?
 
@@ -42,9 +44,11 @@ public struct EmbeddedEndpoint: Inspecting, Administering {
     public func overview() async throws(EndpointError) -> Overview {
         let parts: [Overview] = try await askAll { node, reply in
             var totals = QueueSums()
-            node.visitQueues({ totals.add($0) }, finished: { reply(node.overview(totals)) })
+            node.visitQueues(
+                { if account?.sees(vhost: $0.virtualHost.name) ?? true { totals.add($0) } },
+                finished: { reply(node.overview(totals)) })
         }
-        return combined(parts)
+        return limited(combined(parts))
     }
 
     /// The single node, or all nodes of the cluster.
@@ -132,7 +136,8 @@ public struct EmbeddedEndpoint: Inspecting, Administering {
     func carryOut(
         _ request: Request, in vhost: String, about resource: String, on other: (any NodeLoop)? = nil
     ) async throws(EndpointError) -> Int? {
-        try await outcome(about: resource, on: other) { $0.request(request, in: vhost, completed: $1) }
+        try await permit(request, in: vhost, about: resource)
+        return try await outcome(about: resource, on: other) { $0.request(request, in: vhost, completed: $1) }
     }
 
     /// Waits for the answer to some work about `resource`; returns how many messages it removed, if the answer says so.

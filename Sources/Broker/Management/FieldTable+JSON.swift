@@ -16,7 +16,8 @@ extension FieldTable {
         if let flaw { throw .refused(resource, reason: "its arguments cannot be kept: \(flaw)") }
     }
 
-    fileprivate init(_ arguments: [String: JSONValue]) {
+    /// The same without the check.
+    init(_ arguments: [String: JSONValue]) {
         let pairs = arguments.sorted { $0.key < $1.key }
         self.init(pairs.map { Pair(name: $0.key, value: FieldValue($0.value)) })
     }

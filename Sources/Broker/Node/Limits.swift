@@ -91,6 +91,8 @@ enum Limits {
     static let consumersPerSlice = 1024
     /// Queues, connections or channels described in one slice of a listing.
     static let listedPerSlice = 64
+    /// Settings and declarations of the control plane that are begun in one tick.
+    static let changesPerSlice = 32
     /// Queues whose counters are read in one slice.
     static let countedPerSlice = 256
     /// Pattern-matching steps in one slice when policies are matched to queues and exchanges.

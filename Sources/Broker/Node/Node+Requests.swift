@@ -241,6 +241,7 @@ extension Node {
         in host: VirtualHost
     ) throws(ProtocolException) -> Answer? {
         if name.hasPrefix(DirectReplyTo.name) { return try declareReplies(request, name, from: origin, in: host) }
+        let settings = passive ? settings : withDefaultType(settings, of: name, in: host)
         // The owner of an exclusive queue may have gone, and this node may not have applied the queue's deletion yet: the
         // metadata decides whether the name is free.
         if let known = host.queuesByName[name], !known.isLocal, passive || known.settings.exclusiveOwner == nil {
@@ -264,6 +265,7 @@ extension Node {
             try checkEquivalent(known, settings)
             return try known.carryOut(request, from: origin)
         }
+        try checkQueueLimit(for: name, in: host)
         return propose(.declareQueue(virtualHost: host.name, name: name, settings: settings), from: origin)
     }
 

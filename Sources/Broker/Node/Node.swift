@@ -43,6 +43,11 @@ public final class Node {
     var topologyIndex: UInt64 = 0
     /// Raised whenever a route may have changed: a cached route is valid for one version.
     @exclusivity(unchecked) var topologyVersion: UInt64 = 1
+    /// Users, their limits, and global parameters. Each vhost has its own settings.
+    var settings = SettingTable()
+    /// Raised whenever any setting changes: `Rights` are valid for one version.
+    @exclusivity(unchecked) var settingsVersion: UInt64 = 0
+    var clientCounts: ClientCounts
     private var queuesByID: [UInt64: Queue] = [:]
     /// In the order of their declarations, with gaps where queues were deleted.
     private(set) var queueList = SlotList<Queue>(\.listPosition)
@@ -124,10 +129,12 @@ public final class Node {
         startedAt = now
         recorder = configuration.cluster?.recorder
         lastMemoryCheck = now
+        clientCounts = ClientCounts(isShared: configuration.cluster != nil)
         store = MessageStore(configuration)
         random = SplitMix64(seed: configuration.seed)
         store.attach(to: self)
         virtualHosts["/"] = VirtualHost(name: "/")
+        addGuest()
         if let cluster = configuration.cluster { self.cluster = ClusterMember(cluster, node: self) }
     }
 
@@ -173,6 +180,7 @@ public final class Node {
 
     /// Closes the connection's relays and deletes its exclusive queues.
     func connectionEnded(_ connection: Connection) {
+        connection.recount(isOpen: false)
         for relay in connection.sortedRelays { relay.close() }
         connection.relays = [:]
         for id in exclusiveQueues.removeValue(forKey: connection.id) ?? [] {

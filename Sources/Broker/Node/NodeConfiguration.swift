@@ -5,7 +5,7 @@ public import Journal
 public struct NodeConfiguration {
     /// Name in the cluster, as in "warren1@localhost".
     public var name: String
-    /// Who may log in.
+    /// Who may log in, besides the users that the broker has stored.
     public var users: Users
     /// Memory above which publishers are not read any more, in bytes.
     public var memoryLimit: Int

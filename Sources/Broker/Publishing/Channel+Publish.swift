@@ -98,8 +98,10 @@ extension Channel {
                 key: publish.key, exchange: publish.exchange, routingKey: publish.routingKey,
                 in: connection.virtualHost, node: node)
         else {
+            try connection.checkPublish(publish, on: nil)
             throw .noExchange(String(decoding: publish.exchange, as: UTF8.self), connection.virtualHost.name)
         }
+        try connection.checkPublish(publish, on: route)
         if route.exchange.settings.isInternal {
             throw ProtocolException(
                 .accessRefused,
@@ -152,11 +154,10 @@ extension Channel {
                 "message size \(scan.bodySize) is larger than configured max size \(Limits.messageBytes)")
         }
         // A relayed message was checked by its client's node.
-        if let user = scan.userID, !connection.isRelay, !user.elementsEqual(connection.user.utf8) {
-            throw ProtocolException(
-                .preconditionFailed,
-                "user_id property set to '\(String(decoding: user, as: UTF8.self))' but authenticated user was "
-                    + "'\(connection.user)'")
+        if let user = scan.userID, !connection.isRelay, !user.elementsEqual(connection.user.utf8),
+            !connection.rights.impersonates
+        {
+            throw .wrongUserID(String(decoding: user, as: UTF8.self), connection.user)
         }
     }
 

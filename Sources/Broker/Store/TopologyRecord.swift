@@ -1,11 +1,12 @@
 internal import AMQP
+internal import Management
 
 /// A change of the topology as a record of the journal: its index in the metadata 8, its kind 1, then its parts in the
 /// encoding of AMQP (§4.2.5): names as short strings, arguments as field tables, flags as octets.
 enum TopologyRecord {
     private enum Change: UInt8 {
         case declareVirtualHost = 1, deleteVirtualHost, declareExchange, deleteExchange, declareQueue, deleteQueue, bind
-        case unbind, setPolicy, clearPolicy
+        case unbind, setPolicy, clearPolicy, setSetting, clearSetting
     }
 
     static func encode(_ change: TopologyChange, index: UInt64) -> [UInt8] {
@@ -44,6 +45,12 @@ enum TopologyRecord {
             writer.write(UInt64(bitPattern: policy.priority))
             writer.write(policy.definition)
         case .clearPolicy(let host, let name): begin(.clearPolicy, host, name)
+        case .setSetting(let setting):
+            begin(.setSetting, setting.id.vhost)
+            SettingRecord.write(setting, to: &writer)
+        case .clearSetting(let id):
+            begin(.clearSetting, id.vhost)
+            SettingRecord.write(id, to: &writer)
         }
         return Array(writer.bytes)
     }
@@ -108,6 +115,8 @@ enum TopologyRecord {
             return (index, .setPolicy(virtualHost: host, policy))
         case .clearPolicy:
             return (index, .clearPolicy(virtualHost: host, name: try reader.readShortString()))
+        case .setSetting: return (index, .setSetting(try SettingRecord.read(vhost: host, from: &reader)))
+        case .clearSetting: return (index, .clearSetting(try SettingRecord.readID(vhost: host, from: &reader)))
         case .bind, .unbind:
             let exchange = try reader.readShortString()
             let isQueue = try reader.readUInt8() == 0

@@ -36,3 +36,5 @@ extension Hasher {
         name.withUTF8 { combine(bytes: UnsafeRawBufferPointer($0)) }
     }
 }
+
+extension NameTable: Sendable where Value: Sendable {}

@@ -25,15 +25,17 @@ extension Node {
         case .unbind(let name, let exchange, let binding): return isDurable(binding, of: exchange, in: name)
         case .setPolicy(let name, let policy): return host(name).map { $0.policies[policy.name] != policy } ?? false
         case .clearPolicy(let name, let policy): return host(name)?.policies[policy] != nil
+        case .setSetting, .clearSetting: return true
         }
     }
 
     /// The changes that make the durable topology, in an order in which they can be applied.
     var durableTopology: [IndexedChange] {
-        var changes: [IndexedChange] = []
+        var changes = settingChanges(of: nil)
         if virtualHosts["/"] == nil { changes.append((topologyIndex, .deleteVirtualHost(name: "/"))) }
         for host in sortedVirtualHosts {
             changes.append((topologyIndex, .declareVirtualHost(name: host.name)))
+            changes += settingChanges(of: host)
             for policy in host.policies.sorted {
                 changes.append((topologyIndex, .setPolicy(virtualHost: host.name, policy)))
             }

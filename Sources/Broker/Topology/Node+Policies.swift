@@ -65,7 +65,7 @@ extension Node {
     }
 
     /// Applies the policies of a vhost to all its objects: the first slice at once, the others one a tick.
-    private func tellPolicies(in host: VirtualHost) {
+    func tellPolicies(in host: VirtualHost) {
         var exchanges = host.sortedExchanges[...]
         var queues = host.queuesByName.values.sorted { $0.id < $1.id }[...]
         func tellSome(_ node: Node) -> Bool {

@@ -9,7 +9,10 @@ extension Node {
             switch change {
             case .declareVirtualHost(let name):
                 // Cached routes belong to one vhost: a new vhost makes none of them stale.
-                if virtualHosts[name] == nil { virtualHosts[name] = VirtualHost(name: name) }
+                guard virtualHosts[name] == nil else { return .done }
+                let host = VirtualHost(name: name)
+                virtualHosts[name] = host
+                permitGuest(in: host)
                 return .done
             case .deleteVirtualHost(let name):
                 return try deleteVirtualHost(virtualHost(name))
@@ -27,13 +30,15 @@ extension Node {
                 return try unbind(in: virtualHost(host), exchange, binding)
             case .setPolicy(let host, let policy): return setPolicy(policy, in: try virtualHost(host))
             case .clearPolicy(let host, let name): return clearPolicy(name, in: try virtualHost(host))
+            case .setSetting(let setting): return try set(setting)
+            case .clearSetting(let id): return try clear(id)
             }
         } catch {
             return .failed(error)
         }
     }
 
-    private func virtualHost(_ name: String) throws(ProtocolException) -> VirtualHost {
+    func virtualHost(_ name: String) throws(ProtocolException) -> VirtualHost {
         guard let host = virtualHosts[name] else {
             throw ProtocolException(.notAllowed, "vhost \(name) not found")
         }

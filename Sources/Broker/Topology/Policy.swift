@@ -17,6 +17,21 @@ struct Policy: Hashable, Sendable {
     var priority: Int64 = 0
     /// The settings, in the order of their names.
     var definition = FieldTable()
+    /// The operator policy that is merged into this one. The name is empty if a queue has only an operator policy.
+    var operatorName: String?
+
+    /// A queue's own policy, if it has one, with this operator policy merged into it. Of two numbers the smaller one
+    /// counts (RabbitMQ, "Policies": operator policies).
+    func limiting(_ own: Policy?) -> Policy {
+        var merged = own ?? Policy(name: "", pattern: pattern)
+        let lower = definition.pairs.filter { pair in
+            merged.number(pair.name).map { number(pair.name) ?? .max < $0 } ?? true
+        }
+        let others = merged.definition.pairs.filter { pair in !lower.contains { $0.name == pair.name } }
+        merged.definition = FieldTable((lower + others).sorted { $0.name < $1.name })
+        merged.operatorName = name
+        return merged
+    }
 
     /// Whether this policy applies rather than another one. RabbitMQ does not define which of two with the same
     /// priority applies; here it is the first by name, on all nodes.
@@ -82,6 +97,8 @@ struct Policies {
     private(set) var sorted: [Policy] = []
     /// By falling precedence.
     private var entries: [Entry] = []
+    /// The operator policies, likewise.
+    private var operatorEntries: [Entry] = []
 
     subscript(name: String) -> Policy? { sorted.first { $0.name == name } }
 
@@ -108,13 +125,30 @@ struct Policies {
         return true
     }
 
-    /// The policy that counts for an object; nil without any.
+    /// Sets an operator policy, or removes it for nil; returns whether that changes anything.
+    mutating func setOperator(_ policy: Policy?, named name: String) -> Bool {
+        func isNamed(_ entry: Entry) -> Bool { entry.policy.name.utf8.elementsEqual(name.utf8) }
+        guard operatorEntries.first(where: isNamed)?.policy != policy else { return false }
+        operatorEntries.removeAll(where: isNamed)
+        if let entry = policy.flatMap(Entry.init) { operatorEntries.append(entry) }
+        operatorEntries.sort { $0.policy.precedes($1.policy) }
+        version += 1
+        return true
+    }
+
+    /// The policy that counts for an object, for a queue merged with its operator policy; nil without any.
     func effective(for name: String, _ subject: PolicySubject) -> Policy? {
-        entries.first { $0.subjects.contains(subject) && $0.pattern.matches(name) }?.policy
+        func first(of entries: [Entry]) -> Policy? {
+            entries.first { $0.subjects.contains(subject) && $0.pattern.matches(name) }?.policy
+        }
+        let own = first(of: entries)
+        return subject == .exchange ? own : first(of: operatorEntries)?.limiting(own) ?? own
     }
 
     /// The most steps of patterns that `effective` may take for a name.
-    func cost(of name: String) -> Int { entries.reduce(1) { $0 + $1.pattern.cost(of: name) } }
+    func cost(of name: String) -> Int {
+        [entries, operatorEntries].joined().reduce(1) { $0 + $1.pattern.cost(of: name) }
+    }
 }
 
 /// The policy of one object, cached until policies change.

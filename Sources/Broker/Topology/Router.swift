@@ -22,6 +22,8 @@ final class Route {
     let isDeadLetter: Bool
     /// The address of a channel that consumes replies, if the routing key is one; see `DirectReplies.swift`.
     let reply: ReplyAddress?
+    /// The last connection whose user was found to be allowed to publish here.
+    @exclusivity(unchecked) var allowed: ConnectionID?
 
     init(
         key: [UInt8], virtualHost: VirtualHost, exchange: Exchange, queues: [Queue], dependsOnHeaders: Bool,

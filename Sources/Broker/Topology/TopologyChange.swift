@@ -1,4 +1,5 @@
 internal import AMQP
+internal import Management
 
 /// A change of the metadata: proposed by a node, applied by every node in the same order.
 ///
@@ -15,6 +16,8 @@ enum TopologyChange {
     case unbind(virtualHost: String, exchange: String, Binding)
     case setPolicy(virtualHost: String, Policy)
     case clearPolicy(virtualHost: String, name: String)
+    case setSetting(Setting)
+    case clearSetting(Setting.ID)
 }
 
 /// A change and its index in the metadata.

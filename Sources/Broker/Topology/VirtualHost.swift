@@ -8,6 +8,9 @@ final class VirtualHost {
     private(set) var exchanges = NameTable<Exchange>()
     private(set) var queuesByName = NameTable<Queue>()
     var policies = Policies()
+    /// Its permissions, limits, operator policies and description.
+    var settings = SettingTable()
+    /// Whether `Setting.tracing` is set. A change raises `Node.topologyVersion`.
     var isTracing = false
 
     /// A virtual host with the exchanges that each one has (AMQP 0-9-1 §3.1.3).

@@ -2,13 +2,6 @@ internal import Management
 
 /// `/metrics`: the figures of the answering node for Prometheus (https://www.rabbitmq.com/docs/prometheus).
 extension ManagementAPI {
-    /// Answers a request to a metrics port, which asks for no login.
-    func scrape(_ request: APIRequest) async throws(APIFailure) -> APIReply {
-        if let refusal = browsers.refusal(authority: request.authority, origin: nil, contentType: nil) { throw refusal }
-        guard request.root == .metrics else { throw .notFound }
-        return await reply(to: request, from: "")
-    }
-
     /// One line for each metric, whatever the number of queues and clients.
     func summedMetrics(_ request: APIRequest) async throws -> APIReply {
         try await text(of: Scrape(isSummed: true)).reply

@@ -27,15 +27,15 @@ final class WireClient: Transport {
         frames.removeAll()
     }
 
-    /// Tries to open a connection; `frames` has the outcome.
-    init(_ node: Node) {
+    /// Tries to open a connection as a user whose password is "guest"; `frames` has the outcome.
+    init(_ node: Node, user: String = "guest") {
         self.node = node
         connection = node.accept(peer: "test:1", now: node.now)
-        connect()
+        connect(user: user)
         tick()
     }
 
-    private func connect(heartbeatSeconds: UInt16 = 0) {
+    private func connect(heartbeatSeconds: UInt16 = 0, user: String = "guest") {
         connection.transport = self
         ProtocolHeader.bytes.withUnsafeBytes { pass($0) }
         send(
@@ -45,7 +45,7 @@ final class WireClient: Transport {
                         "consumer_cancel_notify": .boolean(true), "connection.blocked": .boolean(true),
                     ])
                 ],
-                mechanism: "PLAIN", response: Array("\0guest\0guest".utf8), locale: "en_US"),
+                mechanism: "PLAIN", response: Array("\0\(user)\0guest".utf8), locale: "en_US"),
             0)
         send(ConnectionTuneOK(channelMax: 2047, frameMax: 131_072, heartbeat: heartbeatSeconds), 0)
         send(ConnectionOpen(virtualHost: "/"), 0)

@@ -79,6 +79,9 @@ def check(broker):
     assert sorted(bindings) == sorted(BINDINGS), bindings
     policies = {item["name"]: (item["pattern"], item["definition"]) for item in json.loads(broker.http("GET", "policies")[1])}
     assert policies == POLICIES, policies
+    # Before there were permissions, guest might do everything in every virtual host.
+    permitted = [item["vhost"] for item in json.loads(broker.http("GET", "users/guest/permissions")[1])]
+    assert permitted == ["/", "other"], permitted
     client = broker.client()
     for queue, arguments in QUEUES.items():
         assert found[queue]["arguments"] == arguments, found[queue]

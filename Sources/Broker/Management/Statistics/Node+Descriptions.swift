@@ -33,7 +33,7 @@ extension Node {
     func overview(_ sums: QueueSums) -> Overview {
         var overview = Overview()
         overview.node = configuration.name
-        overview.clusterName = configuration.name
+        overview.clusterName = clusterName
         overview.productName = "RabbitMQ"
         overview.productVersion = Overview.compatibleVersion
         overview.rabbitmqVersion = Overview.compatibleVersion
@@ -95,7 +95,8 @@ extension Node {
         info.exclusive = queue.settings.exclusiveOwner != nil
         info.arguments = queue.settings.arguments.json
         let policy = effectivePolicy(of: queue)
-        info.policy = policy?.name
+        info.policy = policy.flatMap { $0.name.isEmpty ? nil : $0.name }
+        info.operatorPolicy = policy?.operatorName
         info.effectivePolicyDefinition = policy?.definition.json ?? [:]
         if info.messages != nil { queue.growth.describe(in: &info, seconds: queue.readings.seconds) }
         describeMirrors(of: queue, in: &info)

@@ -40,6 +40,7 @@ enum FrameText {
             return "\(group(frame.group)): resume \(resume.consumer) after \(resume.after)"
         case .proposal: return "proposal"
         case .metadataApplied: return "metadata applied up to \(frame.group)"
+        case .clientCount: return "\(frame.group) connections or channels"
         case .memberLost:
             guard let loss = MemberLoss(frame.payload) else { return "loss?" }
             return "\(group(frame.group)): member #\(loss.member) is lost, #\(loss.wanted) would take its place"

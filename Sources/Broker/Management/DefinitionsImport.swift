@@ -1,0 +1,195 @@
+internal import AMQP
+internal import Access
+internal import Management
+
+/// The steps that add definitions to a broker. Making them checks every item, so that a file with a mistake changes
+/// nothing.
+struct DefinitionsImport {
+    typealias Step = (request: Request, vhost: String)
+
+    /// The exchanges and queues that a vhost has, or will have.
+    private struct Contents {
+        var exchanges = NameTable<ExchangeKind>()
+        /// Whether each queue is exclusive.
+        var queues = NameTable<Bool>()
+        /// The limit of queues and the default type that hold while the queues are declared.
+        var queueLimit: Int?
+        var isQuorumByDefault = false
+    }
+
+    /// Users, vhosts, permissions, parameters and policies.
+    private(set) var first: [TopologyChange] = []
+    /// The exchanges and queues that are not there yet.
+    private(set) var declarations: [Step] = []
+    private(set) var bindings: [Step] = []
+    /// Limits and default queue types. They come last: the definitions may hold queues from before these were set.
+    private(set) var last: [TopologyChange] = []
+
+    /// The vhost that everything goes into; nil if each item names its own.
+    private let target: String?
+    private var vhosts: [String: Contents] = [:]
+
+    /// Throws `EndpointError.refused` for the first item that cannot be added, with a reason that names the item.
+    init(
+        _ definitions: BrokerDefinitions, into target: String?, settings: SettingsCopy, queues: [QueueInfo],
+        exchanges: [ExchangeInfo]
+    ) throws(EndpointError) {
+        self.target = target
+        // order-free: an array
+        for exchange in exchanges {
+            vhosts[exchange.vhost, default: Contents()].exchanges[exchange.name] =
+                exchange.type.flatMap(ExchangeKind.init)
+        }
+        for queue in queues { vhosts[queue.vhost]?.queues[queue.name] = queue.exclusive == true }
+        let present = settings.list([.vhost, .vhostLimit], vhost: target)
+        for vhost in present.vhosts {
+            vhosts[vhost.name]?.isQuorumByDefault = vhost.defaultQueueType == QuorumSettings.type
+        }
+        for limit in present.vhostLimits where limit.name == LimitInfo.queues && limit.value >= 0 {
+            vhosts[limit.owner]?.queueLimit = limit.value
+        }
+        do throws(EndpointError) {
+            try addSettings(of: definitions, to: settings)
+            for policy in definitions.policies ?? [] { try add(policy) }
+            for exchange in definitions.exchanges ?? [] { try add(exchange: exchange) }
+            for queue in definitions.queues ?? [] { try add(queue: queue) }
+            for binding in definitions.bindings ?? [] { try add(binding) }
+        } catch .refused(let item, let reason) {
+            throw .refused("the definitions", reason: "\(item): \(reason)")
+        } catch .notFound(let item) {
+            throw .refused("the definitions", reason: "\(item) is neither in the definitions nor in the broker")
+        }
+    }
+
+    /// Whether an exchange of this name belongs to the broker.
+    static func isReserved(_ name: String) -> Bool { name.isEmpty || name.hasPrefix("amq.") }
+
+    // MARK: Settings
+
+    private mutating func addSettings(of definitions: BrokerDefinitions, to copy: SettingsCopy) throws(EndpointError) {
+        var settings = target == nil ? Self.settings(of: definitions) : []
+        let own = VirtualHost(name: "").sortedExchanges
+        for vhost in settings.vhosts where vhosts[vhost.name] == nil {
+            for exchange in own {
+                vhosts[vhost.name, default: Contents()].exchanges[exchange.name] = exchange.settings.kind
+            }
+        }
+        for parameter in definitions.parameters ?? [] {
+            settings += try parameter.settings(in: try vhost(parameter.vhost, of: "parameter '\(parameter.name)'"))
+        }
+        for setting in try EmbeddedEndpoint.checked(settings, copy) {
+            switch setting {
+            case .vhost(let vhost):
+                if !copy.has(vhost: vhost.name) { first.append(.setSetting(.vhost(VhostMetadata(name: vhost.name)))) }
+                // RabbitMQ 3.10 writes only the names of vhosts: that must not remove a description.
+                if !vhost.isPlain { last.append(.setSetting(setting)) }
+            case .vhostLimit: last.append(.setSetting(setting))
+            default: first.append(.setSetting(setting))
+            }
+        }
+    }
+
+    /// The settings that only the definitions of a whole broker have.
+    private static func settings(of definitions: BrokerDefinitions) -> [Setting] {
+        // Before 3.6 RabbitMQ had only MD5, and did not name it (RabbitMQ, "Credentials and Passwords").
+        let version = definitions.rabbitVersion?.split(separator: ".").compactMap { Int($0) } ?? []
+        let isMD5 = version.count >= 2 && version.lexicographicallyPrecedes([3, 6])
+        var settings: [Setting] = []
+        for var user in definitions.users ?? [] {
+            if isMD5, user.hashingAlgorithm == nil { user.hashingAlgorithm = PasswordHash.Algorithm.md5.rawValue }
+            settings.append(.user(user))
+            for (name, value) in user.limits.sorted(by: { $0.key < $1.key }) {
+                settings.append(.userLimit(LimitInfo(owner: user.name, name: name, value: value)))
+            }
+        }
+        settings += (definitions.vhosts ?? []).map(Setting.vhost)
+        settings += (definitions.permissions ?? []).map(Setting.permission)
+        settings += (definitions.topicPermissions ?? []).map(Setting.topicPermission)
+        return settings + (definitions.globalParameters ?? []).map(Setting.globalParameter)
+    }
+
+    // MARK: Topology
+
+    /// The vhost that an item goes into.
+    private func vhost(_ named: String?, of item: String) throws(EndpointError) -> String {
+        guard let name = target ?? named else { throw .refused(item, reason: "it names no vhost") }
+        guard vhosts[name] != nil else { throw .notFound("vhost '\(name)'") }
+        return name
+    }
+
+    private mutating func add(_ policy: BrokerDefinitions.Policy) throws(EndpointError) {
+        let info = PolicyInfo(
+            vhost: try vhost(policy.vhost, of: "policy '\(policy.name)'"), name: policy.name, pattern: policy.pattern,
+            appliesTo: policy.appliesTo ?? "all", priority: policy.priority ?? 0, definition: policy.definition)
+        first.append(.setPolicy(virtualHost: info.vhost, try Policy(checking: info)))
+    }
+
+    private mutating func add(exchange: BrokerDefinitions.Declaration) throws(EndpointError) {
+        let (name, vhost) = (exchange.name, try vhost(exchange.vhost, of: "exchange '\(exchange.name)'"))
+        guard !Self.isReserved(name), vhosts[vhost]?.exchanges[name] == nil else { return }
+        let item = EmbeddedEndpoint.title(exchange: name, vhost)
+        try EmbeddedEndpoint.check(name: name, of: item)
+        let flags = ExchangeFlags(
+            isDurable: exchange.durable, isAutoDelete: exchange.autoDelete, isInternal: exchange.internal ?? false,
+            arguments: try FieldTable(exchange.arguments, about: item))
+        let type = exchange.type ?? ""
+        guard let kind = ExchangeKind(rawValue: type) else {
+            throw .refused(item, reason: "unknown exchange type '\(type)'")
+        }
+        if let alternate = flags.arguments[ExchangeArguments.alternate], alternate.text == nil {
+            throw .refused(item, reason: "'\(ExchangeArguments.alternate)' must be a name")
+        }
+        vhosts[vhost]?.exchanges[name] = kind
+        declarations.append((.declareExchange(name: name, type: type, settings: flags, passive: false), vhost))
+    }
+
+    private mutating func add(queue: BrokerDefinitions.Declaration) throws(EndpointError) {
+        let (name, vhost) = (queue.name, try vhost(queue.vhost, of: "queue '\(queue.name)'"))
+        guard vhosts[vhost]?.queues[name] == nil else { return }
+        let item = EmbeddedEndpoint.title(queue: name, vhost)
+        // Names that a broker has made up begin with "amq.", and are exported like any other.
+        guard (1...255).contains(name.utf8.count) else { throw .refused(item, reason: "a name has 1 to 255 bytes") }
+        var definition = QueueDefinition(
+            isDurable: queue.durable, isAutoDelete: queue.autoDelete,
+            arguments: try FieldTable(queue.arguments, about: item))
+        if vhosts[vhost]?.isQuorumByDefault == true, definition.takesDefaultType { definition.makeQuorum() }
+        do throws(ProtocolException) {
+            try QueueArguments.check(definition, queue: name, virtualHost: vhost)
+            if definition.isQuorum { try QuorumSettings.check(definition, queue: name, virtualHost: vhost) }
+            if let limit = vhosts[vhost]?.queueLimit, vhosts[vhost]?.queues.count ?? 0 >= limit {
+                throw .queueLimit(limit, name, vhost)
+            }
+        } catch {
+            throw .refused(item, reason: error.explanation)
+        }
+        vhosts[vhost]?.queues[name] = false
+        declarations.append((.declareQueue(name: name, settings: definition, passive: false), vhost))
+    }
+
+    private mutating func add(_ binding: BrokerDefinitions.Binding) throws(EndpointError) {
+        let vhost = try vhost(binding.vhost, of: "a binding of exchange '\(binding.source)'")
+        let info = BindingInfo(
+            vhost: vhost, source: binding.source, destination: binding.destination,
+            destinationType: binding.destinationType, routingKey: binding.routingKey, arguments: binding.arguments)
+        let item = try EmbeddedEndpoint.resource(of: info)
+        let wanted = try Binding(info, about: item)
+        guard let kind = vhosts[vhost]?.exchanges[info.source] else {
+            throw .notFound(EmbeddedEndpoint.title(exchange: info.source, vhost))
+        }
+        switch wanted.destination {
+        case .exchange(let name):
+            if vhosts[vhost]?.exchanges[name] == nil { throw .notFound(EmbeddedEndpoint.title(exchange: name, vhost)) }
+        case .queue(let name):
+            guard let isExclusive = vhosts[vhost]?.queues[name] else {
+                throw .notFound(EmbeddedEndpoint.title(queue: name, vhost))
+            }
+            if isExclusive { throw .refused(item, reason: ProtocolException.locked(name, vhost).explanation) }
+        }
+        do throws(ProtocolException) {
+            if kind == .headers { try HeadersMatch.check(wanted.arguments) }
+        } catch {
+            throw .refused(item, reason: error.explanation)
+        }
+        bindings.append((.bind(exchange: info.source, wanted), vhost))
+    }
+}

@@ -1,0 +1,99 @@
+internal import AMQP
+public import Management
+
+/// The endpoint for one user of the management API.
+extension EmbeddedEndpoint: Authorizing {
+    /// What the server needs to let a user in; nil if there is no such user.
+    ///
+    /// A node that serves no clients may not know that a user was deleted, so the newest metadata of the cluster
+    /// answers then. Throws `EndpointError.unreachable` if no running node has caught up since its start.
+    public func account(of user: String) async throws(EndpointError) -> Account? {
+        let look: @Sendable (Node, @escaping @Sendable (Lookup?) -> Void) -> Void = { node, reply in
+            guard node.cluster?.hasServed ?? true else { return reply(nil) }
+            reply(Lookup(account: node.account(of: user), isServing: node.isServing, index: node.topologyIndex))
+        }
+        if let own = await loop.ask(look), own.isServing { return own.account }
+        var newest: Lookup?
+        for member in cluster?.members ?? [] where member.isReachable {
+            if let found = await member.loop.ask(look), found.index >= newest?.index ?? 0 { newest = found }
+        }
+        guard let newest else { throw .unreachable(address, reason: "no node that runs knows the users") }
+        return newest.account
+    }
+
+    private struct Lookup: Sendable {
+        let account: Account?
+        let isServing: Bool
+        let index: UInt64
+    }
+
+    /// The same endpoint for one user; see `Authorizing`.
+    public func acting(as account: Account) -> EmbeddedEndpoint {
+        var endpoint = self
+        endpoint.account = account
+        return endpoint
+    }
+
+    func sees(contentsOf vhost: String) -> Bool { account?.sees(contentsOf: vhost) ?? true }
+    func sees(clientsOf user: String?) -> Bool { account?.sees(clientsOf: user) ?? true }
+
+    /// Throws unless the user's permissions allow a request about `resource`.
+    func permit(_ request: Request, in vhost: String, about resource: String) async throws(EndpointError) {
+        let refusal = try await refusal(in: vhost) { rights throws(ProtocolException) in try rights.check(request) }
+        if refusal != nil { throw .forbidden(resource, tagNeeded: nil) }
+    }
+
+    /// Throws unless the user may publish a message; with the code and the text that a client would get, as in RabbitMQ.
+    func permit(
+        _ message: OutgoingMessage, vhost: String, exchange: String, about resource: String
+    ) async throws(EndpointError) {
+        guard let account else { return }
+        let refusal = try await refusal(in: vhost) { rights throws(ProtocolException) in
+            try rights.checkPublish(to: exchange, key: message.routingKey)
+            if let named = message.properties["user_id"]?.stringValue, !account.isNamed(named), !rights.impersonates {
+                throw .wrongUserID(named, account.user.name)
+            }
+        }
+        if let refusal { throw .refused(resource, reason: "\(refusal.code.rawValue) \(refusal.text)") }
+    }
+
+    /// Why a check of the user's rights fails; nil if it passes, and without a user.
+    private func refusal(
+        in vhost: String, _ check: @escaping @Sendable (Rights) throws(ProtocolException) -> Void
+    ) async throws(EndpointError) -> ProtocolException? {
+        guard let user = account?.user.name else { return nil }
+        let found: (hasVhost: Bool, refusal: ProtocolException?) = try await ask { node, reply in
+            guard let host = node.virtualHosts[vhost] else { return reply((false, nil)) }
+            do throws(ProtocolException) {
+                try check(Rights(of: user, in: host, node: node))
+                reply((true, nil))
+            } catch {
+                reply((true, error))
+            }
+        }
+        guard found.hasVhost else { throw .notFound("vhost '\(vhost)'") }
+        return found.refusal
+    }
+
+    /// The overview without the figures that would count other users' vhosts and clients.
+    func limited(_ overview: Overview) -> Overview {
+        guard account?.has(.monitoring) == false else { return overview }
+        var overview = overview
+        overview.messageStats = MessageStats()
+        overview.listeners = []
+        overview.objectTotals.connections = nil
+        overview.objectTotals.channels = nil
+        overview.objectTotals.exchanges = nil
+        return overview
+    }
+}
+
+extension Node {
+    fileprivate func account(of name: String) -> Account? {
+        guard let user = user(named: name) else { return nil }
+        // An administrator sees every vhost anyway.
+        if user.tags.contains(EndpointUser.Tag.administrator.rawValue) { return Account(user, vhosts: []) }
+        let permitted = virtualHosts.values.filter { permission(of: name, in: $0) != nil }  // order-free: for a set
+        return Account(user, vhosts: Set(permitted.map(\.name)))
+    }
+}

@@ -1,0 +1,162 @@
+internal import AMQP
+internal import Access
+internal import Management
+
+/// Applies changes of settings, and lists the changes that make the present ones.
+extension Node {
+    /// The name of the cluster, also of a single node.
+    var clusterName: String {
+        if case .globalParameter(let parameter)? = settings[.globalParameter, GlobalParameter.clusterName],
+            let name = parameter.value.stringValue
+        {
+            return name
+        }
+        return cluster == nil ? configuration.name : "warren"
+    }
+
+    func set(_ setting: Setting) throws(ProtocolException) -> Answer {
+        let id = setting.id
+        if id.kind == .vhost, virtualHosts[id.vhost] == nil { virtualHosts[id.vhost] = VirtualHost(name: id.vhost) }
+        // A permission may have been stored just after its user was deleted. A new user of that name must not get it.
+        if id.kind == .user, !settings.has(.user, id.name) { clearBelongings(of: id.name) }
+        try change(id) { $0.set(setting) }
+        return .done
+    }
+
+    func clear(_ id: Setting.ID) throws(ProtocolException) -> Answer {
+        try change(id) { $0.clear(id) }
+        guard id.kind == .user else { return .done }
+        clearBelongings(of: id.name)
+        guard user(named: id.name) == nil else { return .done }
+        // order-free: sorted below
+        let own = connections.values.filter { !$0.isRelay && $0.user.utf8.elementsEqual(id.name.utf8) }
+        for connection in own.sorted(by: { $0.id < $1.id }) where connection.phase != .closing {
+            connection.fail(ProtocolException(.connectionForced, "user '\(id.name)' is deleted"))
+            noteDirty(connection)
+        }
+        return .done
+    }
+
+    /// Changes the table that holds a setting, and updates what depends on it.
+    private func change(_ id: Setting.ID, _ change: (inout SettingTable) -> Void) throws(ProtocolException) {
+        if id.kind.isOfVhost {
+            let host = try virtualHost(id.vhost)
+            change(&host.settings)
+            host.isTracing = host.settings[.tracing] != nil
+            if id.kind == .operatorPolicy { operatorPolicyChanged(id.name, in: host) }
+        } else {
+            change(&settings)
+        }
+        clientCounts.limitChanged(id)
+        settingsVersion += 1
+        // A cached route also says that its publisher may use it.
+        topologyVersion += 1
+    }
+
+    private func clearBelongings(of user: String) {
+        settings.clear(Setting.ID(.userLimit, name: user))
+        for host in virtualHosts.values {  // order-free: each by itself
+            for kind in [Setting.Kind.permission, .topicPermission] {
+                host.settings.clear(Setting.ID(kind, vhost: host.name, name: user))
+            }
+        }
+    }
+
+    private func operatorPolicyChanged(_ name: String, in host: VirtualHost) {
+        var policy: Policy?
+        // The policy was checked when it was set.
+        if case .operatorPolicy(let info)? = host.settings[.operatorPolicy, name] { policy = try? Policy(info) }
+        if host.policies.setOperator(policy, named: name) { tellPolicies(in: host) }
+    }
+
+    // MARK: Guest
+
+    /// Stores guest in a new broker. The salt is fixed, so that all nodes agree; the password is public anyway.
+    func addGuest() {
+        guard configuration.users.hasGuest else { return }
+        settings.set(.user(UserInfo(administrator: Users.guest, PasswordHash(password: Users.guest, salt: 0))))
+        for host in sortedVirtualHosts { permitGuest(in: host) }
+    }
+
+    /// Lets guest do everything in a vhost of `TopologyChange.declareVirtualHost`. Journals from before there were
+    /// permissions rely on that. The management API declares vhosts with `Setting.vhost` instead.
+    func permitGuest(in host: VirtualHost) {
+        guard settings.has(.user, Users.guest) else { return }
+        host.settings.set(.permission(PermissionInfo(user: Users.guest, vhost: host.name)))
+    }
+
+    // MARK: Journal and snapshots
+
+    /// The changes that make the settings of a vhost, or of the whole broker. They also say if guest or its permission
+    /// is gone, because a replay begins with both.
+    func settingChanges(of host: VirtualHost?) -> [IndexedChange] {
+        let table = host?.settings ?? settings
+        let guest = Setting.ID(host == nil ? .user : .permission, vhost: host?.name ?? "", name: Users.guest)
+        let gone: [TopologyChange] = table.has(guest.kind, guest.name) ? [] : [.clearSetting(guest)]
+        return (gone + table.all.map(TopologyChange.setSetting)).map { (topologyIndex, $0) }
+    }
+
+    /// Clears the settings that a snapshot does not have. Guest and its permissions stay, unless the snapshot clears
+    /// them: snapshots from before there were permissions do not name them.
+    func clearSettings(missingIn snapshot: MetadataSnapshot) {
+        var kept: [String: SettingTable] = [:]
+        for case (_, .setSetting(let setting)) in snapshot.changes {
+            kept[setting.id.vhost, default: SettingTable()].set(setting)
+        }
+        for id in (settings.all + sortedVirtualHosts.flatMap(\.settings.all)).map(\.id)
+        where kept[id.vhost]?[id.kind, id.name, detail: id.detail ?? ""] == nil {
+            if id.name == Users.guest, id.kind == .user || id.kind == .permission { continue }
+            _ = apply(.clearSetting(id), index: snapshot.index)
+        }
+    }
+
+    // MARK: Queues
+
+    /// A queue's definition with the default type of its vhost, which holds for durable queues that outlive their
+    /// clients (RabbitMQ, "Virtual Hosts": default queue type). A classic queue from before can be declared as before.
+    func withDefaultType(
+        _ definition: QueueDefinition, of name: String, in host: VirtualHost
+    ) -> QueueDefinition {
+        guard host.metadata.defaultQueueType == QuorumSettings.type, definition.takesDefaultType,
+            host.queuesByName[name]?.settings.isQuorum != false
+        else { return definition }
+        var definition = definition
+        definition.makeQuorum()
+        return definition
+    }
+
+    /// Throws if a queue is new and its vhost has no room for it.
+    func checkQueueLimit(for name: String, in host: VirtualHost) throws(ProtocolException) {
+        guard let limit = host.settings.limit(LimitInfo.queues), host.queuesByName.count >= limit,
+            host.queuesByName[name] == nil
+        else { return }
+        throw .queueLimit(limit, name, host.name)
+    }
+}
+
+extension ProtocolException {
+    static func queueLimit(_ limit: Int, _ name: String, _ virtualHost: String) -> ProtocolException {
+        ProtocolException(
+            .preconditionFailed,
+            "cannot declare queue '\(name)': queue limit in vhost '\(virtualHost)' (\(limit)) is reached")
+    }
+}
+
+extension QueueDefinition {
+    /// Whether the default type of a vhost holds for such a queue.
+    var takesDefaultType: Bool {
+        arguments[QueueArguments.type] == nil && isDurable && !isAutoDelete && exclusiveOwner == nil
+    }
+
+    mutating func makeQuorum() {
+        let type = FieldTable.Pair(name: QueueArguments.type, value: .string(QuorumSettings.type))
+        arguments = FieldTable(arguments.pairs + [type])
+    }
+}
+
+extension VirtualHost {
+    /// What describes the vhost.
+    var metadata: VhostMetadata {
+        if case .vhost(let metadata)? = settings[.vhost] { metadata } else { VhostMetadata(name: name) }
+    }
+}
