@@ -51,6 +51,7 @@ class Bench:
         self.wires = []
         self.queues = []
         self.exchanges = []
+        self.users = []
         if name in OWN_VHOST:
             self.parameters.virtual_host = name
             self.discard_vhost()
@@ -71,6 +72,12 @@ class Bench:
         self.discard([], [name])
         return name
 
+    def user(self, suffix="u"):
+        name = f"{self.prefix}.{suffix}"
+        self.users.append(name)
+        self.api("DELETE", f"/api/users/{name}")
+        return name
+
     def discard(self, queues, exchanges):
         connection = pika.BlockingConnection(self.parameters)
         channel = connection.channel()
@@ -89,9 +96,9 @@ class Bench:
 
     # Management
 
-    def api(self, method, path, body=None):
-        """Asks the management API; the status and the body."""
-        credentials = f"{self.parameters.credentials.username}:{self.parameters.credentials.password}"
+    def api(self, method, path, body=None, login=None):
+        """Asks the management API; the status and the body. `login` is "USER:PASSWORD"."""
+        credentials = login or f"{self.parameters.credentials.username}:{self.parameters.credentials.password}"
         request = urllib.request.Request(
             self.management + path, None if body is None else json.dumps(body).encode(), method=method,
             headers={
@@ -142,6 +149,8 @@ class Bench:
                     connection.close()
             except exceptions.AMQPError:
                 pass
+        for name in self.users:
+            self.api("DELETE", f"/api/users/{name}")
         if self.prefix in OWN_VHOST:
             self.discard_vhost()
         else:
