@@ -61,7 +61,9 @@ extension RemoteEndpoint {
     /// Every vhost has a default exchange, so one request for default exchanges finds the vhosts with permission.
     private func closedVhosts(among names: [String]) async throws(EndpointError) -> Set<String> {
         let capabilities = try await capabilities()
-        guard capabilities.product == .rabbitMQ, capabilities.user?.has(.monitoring) == true else { return [] }
+        guard [.rabbitMQ, .warren].contains(capabilities.product), capabilities.user?.has(.monitoring) == true else {
+            return []
+        }
         let path = "/api/exchanges?page=1&page_size=\(EndpointCapabilities.largestPage)&name=%5E%24&use_regex=true"
         let open: Page<ExchangeInfo> = try await get(path, "the list of exchanges", tag: "management")
         return open.isWhole ? Set(names).subtracting(open.items.map(\.vhost)) : []

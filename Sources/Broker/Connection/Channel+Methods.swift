@@ -169,7 +169,13 @@ extension Channel {
 
     private func receive(_ qos: BasicQos) throws(ProtocolException) {
         if qos.prefetchSize != 0 { throw .notImplemented("prefetch_size!=0 (\(qos.prefetchSize))") }
-        if qos.global { limitChannel(to: Int(qos.prefetchCount)) } else { prefetch = Int(qos.prefetchCount) }
+        if qos.global {
+            limitChannel(to: Int(qos.prefetchCount))
+        } else {
+            prefetch = Int(qos.prefetchCount)
+            // As in RabbitMQ 3.10, this lifts the channel's limit. A relay sends it for each consumer, and means only that.
+            if channelPrefetch > 0, !connection.isRelay { limitChannel(to: 0) }
+        }
         connection.send(BasicQosOK(), on: number)
     }
 

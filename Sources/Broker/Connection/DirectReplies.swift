@@ -38,8 +38,8 @@ struct ReplyAddress {
 extension Channel {
     /// Starts the consumer of `DirectReplyTo.name`.
     func consumeReplies(_ consume: BasicConsume) throws(ProtocolException) {
-        guard replyQueue == nil else { throw ProtocolException(.preconditionFailed, "reply consumer already set") }
         guard consume.noAck else { throw ProtocolException(.preconditionFailed, "reply consumer cannot acknowledge") }
+        guard replyQueue == nil else { throw ProtocolException(.preconditionFailed, "reply consumer already set") }
         let queue = Queue(at: ReplyAddress(on: node), in: connection.virtualHost, node: node)
         node.keepUnlisted(queue)
         replyQueue = queue

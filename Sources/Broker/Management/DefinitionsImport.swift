@@ -155,7 +155,6 @@ struct DefinitionsImport {
         if vhosts[vhost]?.isQuorumByDefault == true, definition.takesDefaultType { definition.makeQuorum() }
         do throws(ProtocolException) {
             try QueueArguments.check(definition, queue: name, virtualHost: vhost)
-            if definition.isQuorum { try QuorumSettings.check(definition, queue: name, virtualHost: vhost) }
             if let limit = vhosts[vhost]?.queueLimit, vhosts[vhost]?.queues.count ?? 0 >= limit {
                 throw .queueLimit(limit, name, vhost)
             }

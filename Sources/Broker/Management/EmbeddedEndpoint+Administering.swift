@@ -26,6 +26,7 @@ extension EmbeddedEndpoint {
     public func declareExchange(
         vhost: String, name: String, settings: ExchangeSettings
     ) async throws(EndpointError) {
+        let name = name.withoutLineFeeds
         let resource = Self.title(exchange: name, vhost)
         try Self.check(name: name, of: resource)
         let flags = ExchangeFlags(

@@ -49,7 +49,7 @@ extension EmbeddedEndpoint: Authorizing {
     ) async throws(EndpointError) {
         guard let account else { return }
         let refusal = try await refusal(in: vhost) { rights throws(ProtocolException) in
-            try rights.checkPublish(to: exchange, key: message.routingKey)
+            for key in [message.routingKey] + message.copies { try rights.checkPublish(to: exchange, key: key) }
             if let named = message.properties["user_id"]?.stringValue, !account.isNamed(named), !rights.impersonates {
                 throw .wrongUserID(named, account.user.name)
             }
@@ -95,5 +95,16 @@ extension Node {
         if user.tags.contains(EndpointUser.Tag.administrator.rawValue) { return Account(user, vhosts: []) }
         let permitted = virtualHosts.values.filter { permission(of: name, in: $0) != nil }  // order-free: for a set
         return Account(user, vhosts: Set(permitted.map(\.name)))
+    }
+}
+
+extension OutgoingMessage {
+    /// The routing keys in the headers `CC` and `BCC`.
+    fileprivate var copies: [String] {
+        guard case .object(let headers)? = properties["headers"] else { return [] }
+        return [CopyHeader.open, .blind].flatMap { name -> [String] in
+            guard case .array(let keys)? = headers[name.rawValue] else { return [] }
+            return keys.compactMap(\.stringValue)
+        }
     }
 }

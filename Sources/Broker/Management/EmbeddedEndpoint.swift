@@ -87,6 +87,7 @@ public struct EmbeddedEndpoint: Inspecting, Administering {
     public func declareQueue(
         vhost: String, name: String, settings: QueueSettings
     ) async throws(EndpointError) {
+        let name = name.withoutLineFeeds
         let resource = Self.title(queue: name, vhost)
         try Self.check(name: name, of: resource)
         let definition = QueueDefinition(

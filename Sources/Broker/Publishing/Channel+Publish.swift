@@ -186,6 +186,9 @@ extension Channel {
         try assembly?.begin(
             published: payload, scan: scan, replyAddress: replyQueue?.name, in: node,
             isTransactional: transaction != nil)
+        if let copies = assembly?.copies, let route = assembly?.route {
+            try connection.checkPublish(copies: copies, on: route)
+        }
         completeIfWhole()
     }
 

@@ -46,6 +46,13 @@ extension Connection {
         route?.allowed = id
     }
 
+    /// Throws unless the user may also use the keys of `CC` and `BCC`.
+    func checkPublish(copies: [[UInt8]], on route: Route) throws(ProtocolException) {
+        for key in copies {
+            try rights.checkPublish(to: route.exchange.name, key: String(decoding: key, as: UTF8.self))
+        }
+    }
+
     /// Counts the connection and its channels for the limits, after their number has changed.
     func recount(isOpen: Bool = true) {
         guard !isRelay else { return }

@@ -42,7 +42,10 @@ extension Node {
         if id.kind.isOfVhost {
             let host = try virtualHost(id.vhost)
             change(&host.settings)
-            host.isTracing = host.settings[.tracing] != nil
+            if id.kind == .tracing {
+                host.isTracing = host.settings[.tracing] != nil
+                isTracing = virtualHosts.values.contains(where: \.isTracing)  // order-free: whether there is any
+            }
             if id.kind == .operatorPolicy { operatorPolicyChanged(id.name, in: host) }
         } else {
             change(&settings)

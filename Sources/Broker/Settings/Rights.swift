@@ -50,6 +50,8 @@ final class Rights {
     func check(_ request: Request) throws(ProtocolException) {
         switch request {
         case .declareExchange(_, _, _, passive: true), .declareQueue(_, _, passive: true), .cancel, .reap: break
+        // This only asks whether a client is still there.
+        case .declareQueue(let name, _, _) where name.hasPrefix(DirectReplyTo.name): break
         case .declareExchange(let name, _, let flags, _):
             try check(
                 declaring: .exchange(name), flags.arguments, known: host.exchanges[name]?.settings.arguments,

@@ -28,7 +28,7 @@ enum QueueArguments {
     private static let comparedOfQuorumQueues: [String] = [
         deadLetters, [QuorumSettings.deadLetterStrategy, "x-expires"], lengths, inMemory,
         ["x-overflow", singleActiveConsumer, type, QuorumSettings.groupSize, QuorumSettings.deliveryLimit],
-        ["x-message-ttl"],
+        ["x-message-ttl", QuorumSettings.leaderLocator],
     ].flatMap { $0 }
 
     /// Throws for a new queue that RabbitMQ refuses, and for a stream.

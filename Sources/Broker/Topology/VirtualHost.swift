@@ -10,7 +10,7 @@ final class VirtualHost {
     var policies = Policies()
     /// Its permissions, limits, operator policies and description.
     var settings = SettingTable()
-    /// Whether `Setting.tracing` is set. A change raises `Node.topologyVersion`.
+    /// Whether `Setting.tracing` is set.
     var isTracing = false
 
     /// A virtual host with the exchanges that each one has (AMQP 0-9-1 §3.1.3).

@@ -80,7 +80,11 @@ extension ClassicQueue {
 
     private func get(_ request: Request, from origin: Origin) throws(ProtocolException) -> Answer? {
         touch()
-        if let entry = takeFirst() { return .got(entry, queue) }
+        if let entry = takeFirst() {
+            // The answer counts the messages that are left.
+            if hasExpiring { _ = dropExpired() }
+            return .got(entry, queue)
+        }
         guard readyCount > 0 else { return .empty }
         if let failure = node.store.failure { throw ProtocolException(.internalError, failure.description) }
         if reading.isUnderWay || isHeldBack {
