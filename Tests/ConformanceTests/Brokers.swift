@@ -8,10 +8,18 @@ enum Brokers {
         let folder = try data.get().path
         async let rabbitMQ = TestBroker.rabbitMQ(plugins: ["rabbitmq_prometheus"])
         async let warren = TestBroker.warren(["--metrics-port", "0"], data: folder)
-        return (try BehaviourRunner(try await rabbitMQ), try BehaviourRunner(try await warren))
+        return (try await rabbitMQ, try await warren)
+    }
+    private static let startingRunners = Task {
+        let (rabbitMQ, warren) = try await starting.value
+        return (try BehaviourRunner(rabbitMQ), try BehaviourRunner(warren))
+    }
+
+    static func started() async throws -> (rabbitMQ: TestBroker, warren: TestBroker) {
+        try await starting.value
     }
 
     static func runners() async throws -> (rabbitMQ: BehaviourRunner, warren: BehaviourRunner) {
-        try await starting.value
+        try await startingRunners.value
     }
 }

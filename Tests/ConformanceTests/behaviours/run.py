@@ -19,7 +19,7 @@ import bench
 
 BEHAVIOUR_SECONDS = 60
 REPEAT_SECONDS = 5
-HELPERS = {"bench", "wire", "run", "team"}
+HELPERS = {"bench", "wire", "run", "team", "fuzz"}
 
 
 def load():

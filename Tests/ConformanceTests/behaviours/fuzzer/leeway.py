@@ -1,0 +1,201 @@
+"""All that the fuzzer does not compare, each with its reason. Everything else must be equal on both brokers.
+
+A rule takes a step's method and fields, its `Channel` and the `Player`. The player skips the step if a rule is true. So
+the rules also hold for a sequence that was shrunk.
+"""
+
+import re
+
+from fuzzer.steps import REPLY_ADDRESS, REPLY_QUEUE
+
+RULES = []
+
+# Text that a broker makes up, and what stands for it.
+MADE_UP = [
+    (r"amq\.gen-[\w-]+", "amq.gen-*"),
+    (re.escape(REPLY_QUEUE) + r"\.[\w+/=.-]+", REPLY_ADDRESS),
+    (r"datetime\.datetime\([^)]*\)", "TIME"),
+]
+
+
+def normalised(lines, player):
+    # RabbitMQ counts each unacknowledged basic.get, and each cancelled consumer that holds a message, as a consumer of a
+    # quorum queue. Warren counts the consumers.
+    consumer_counts = [
+        (rf'(queue="{name}" message_count=\d+) consumer_count=\d+', r"\1")
+        for name, queue in player.queues.items() if is_quorum(queue.arguments)]
+    for pattern, replacement in MADE_UP + consumer_counts:
+        lines = [re.sub(pattern, replacement, line) for line in lines]
+    return lines
+
+
+def is_next_tag(tag, channel):
+    """Delivery tags count up by one. But in RabbitMQ a direct reply does not use up its tag."""
+    return tag == channel.last_tag + 1 or tag == channel.last_tag and channel.last_was_reply
+
+
+def is_left_out(method, fields, channel, player):
+    return any(each(method, fields, channel, player) for each in RULES)
+
+
+def rule(function):
+    RULES.append(function)
+    return function
+
+
+def is_quorum(arguments):
+    return arguments.get("x-queue-type") == "quorum"
+
+
+def refuses_when_full(arguments):
+    is_limited = "x-max-length" in arguments or "x-max-length-bytes" in arguments
+    return is_limited and arguments.get("x-overflow", "").startswith("reject-publish")
+
+
+def arguments_of(fields, channel, player):
+    """The arguments of the queue that a step names, if it exists."""
+    queue = player.queues.get(channel.queue_name(fields))
+    return queue.arguments if queue else {}
+
+
+# Where RabbitMQ's answer is chance
+
+@rule
+def queues_race_for_global_prefetch(method, fields, channel, player):
+    """RabbitMQ's queues are processes. Any of them may get a channel's last free place."""
+    queues = {consumer["queue"] for consumer in channel.consumers.values()}
+    if method == "basic.consume":
+        return channel.has_global_prefetch and queues - {channel.queue_name(fields)}
+    return method == "basic.qos" and fields.get("global_qos") and len(queues) > 1
+
+
+@rule
+def reject_races_with_global_prefetch(method, fields, channel, player):
+    """A queue of RabbitMQ hears from two processes that a message is back and that its channel has a free place. Their
+    order decides which message takes the place, and which consumer is next. A dead letter may come back too."""
+    has_dead_letters = any("x-dead-letter-exchange" in queue.arguments for queue in player.queues.values())
+    return channel.has_global_prefetch and "requeue" in fields and (fields["requeue"] or has_dead_letters)
+
+
+@rule
+def channels_race_to_end(method, fields, channel, player):
+    """The channels of a connection end side by side. One may get the messages that another gives back."""
+    busy = [each for each in player.channels.values() if each.wire is channel.wire and (each.consumers or each.held)]
+    return method == "connection.close" and len(busy) > 1
+
+
+@rule
+def quorum_queue_expires_by_timer(method, fields, channel, player):
+    """A classic queue drops a message with no time to live at once. A quorum queue does it a moment later."""
+    return fields.get("expiration") == "0" and any(is_quorum(queue.arguments) for queue in player.queues.values())
+
+
+@rule
+def quorum_queue_refuses_late(method, fields, channel, player):
+    """RabbitMQ's quorum queue takes messages beyond its limit until the publishers have heard that it is full. Warren's
+    keeps the limit."""
+    return method == "queue.declare" and is_quorum(fields.get("arguments", {})) and refuses_when_full(fields["arguments"])
+
+
+# Where Warren differs on purpose
+
+@rule
+def commit_cannot_be_refused(method, fields, channel, player):
+    """Warren commits into a full queue with reject-publish (Reliability.md). RabbitMQ commits a part, and says so."""
+    return method == "tx.commit" and any(refuses_when_full(queue.arguments) for queue in player.queues.values())
+
+
+@rule
+def commit_is_one_change(method, fields, channel, player):
+    """RabbitMQ delivers the messages that a commit publishes before it takes back those that the commit rejects. Warren
+    does both, and then delivers in the queue's order."""
+    methods = channel.uncommitted_methods
+    return method == "tx.commit" and "basic.publish" in methods and methods & {"basic.nack", "basic.reject"}
+
+
+@rule
+def global_prefetch_counts_deliveries(method, fields, channel, player):
+    """A new global prefetch of RabbitMQ counts the messages held from basic.get, and overlooks the deliveries that an
+    open transaction has settled. Warren always counts the unacknowledged deliveries to consumers."""
+    is_miscounted = channel.uncommitted or any(not held.consumer for held in channel.held)
+    return method == "basic.qos" and fields.get("global_qos") and is_miscounted
+
+
+@rule
+def transaction_routes_at_the_publish(method, fields, channel, player):
+    """Through the default exchange, RabbitMQ also reaches a queue that is declared between the publish and the commit."""
+    if method != "basic.publish" or not channel.is_transactional or fields.get("exchange"):
+        return False
+    headers = fields.get("headers", {})
+    keys = {fields.get("routing_key", ""), *headers.get("CC", []), *headers.get("BCC", [])}
+    return any(re.fullmatch(r"q\d", key) for key in keys - set(player.queues))
+
+
+@rule
+def direct_reply_waits_for_commit(method, fields, channel, player):
+    """RabbitMQ sends a direct reply at once, also in a transaction. Warren sends it at the commit."""
+    return channel.is_transactional and fields.get("routing_key", "").startswith(REPLY_QUEUE)
+
+
+@rule
+def dead_letters_forget_bcc(method, fields, channel, player):
+    """RabbitMQ routes a dead letter by its BCC keys too. Warren does not store them."""
+    return "BCC" in fields.get("headers", {}) and any(
+        "x-dead-letter-exchange" in queue.arguments and "x-dead-letter-routing-key" not in queue.arguments
+        for queue in player.queues.values())
+
+
+@rule
+def auto_delete_queue_takes_messages_back(method, fields, channel, player):
+    """When the last consumer's channel closes, RabbitMQ deletes the queue at once. Warren first takes back the held
+    messages, and dead-letters those beyond a limit."""
+    queue = player.queues.get(channel.queue_name(fields)) if method in ("basic.consume", "basic.get") else None
+    return queue and queue.is_auto_delete and "x-dead-letter-exchange" in queue.arguments and not fields.get("no_ack")
+
+
+@rule
+def priority_queue_expires_at_once(method, fields, channel, player):
+    """A message with no time to live may overtake others. RabbitMQ then keeps it at the head; Warren drops it."""
+    queues = [queue.arguments for queue in player.queues.values() if "x-max-priority" in queue.arguments]
+    return queues and fields.get("priority") and fields.get("expiration") == "0"
+
+
+@rule
+def consumers_give_back_one_by_one(method, fields, channel, player):
+    """RabbitMQ takes back the messages of a channel's consumers one consumer after the other. Warren takes them back in
+    the queue's order. Quorum queues differ also when the channel closes, which any step may cause."""
+    if method in ("basic.consume", "basic.get"):
+        name = channel.queue_name(fields)
+        others = {held.consumer for held in channel.held + channel.uncommitted if held.queue == name}
+        others |= {tag for tag, consumer in channel.consumers.items() if consumer["queue"] == name}
+        return is_quorum(arguments_of(fields, channel, player)) and others - {fields.get("consumer_tag", "")}
+    if method == "basic.recover" or method == "basic.nack" and fields.get("multiple"):
+        sources = {(held.queue, held.consumer) for held in channel.held}
+        return len(sources) > len({queue for queue, _ in sources})
+    return False
+
+
+@rule
+def quorum_queue_has_exclusive_consumers(method, fields, channel, player):
+    """RabbitMQ ignores `exclusive` for a consumer of a quorum queue. Warren obeys it."""
+    return method == "basic.consume" and fields.get("exclusive") and is_quorum(arguments_of(fields, channel, player))
+
+
+@rule
+def quorum_queue_drops_oldest_first(method, fields, channel, player):
+    """When one message pushes several out of a quorum queue, RabbitMQ dead-letters them in reverse order."""
+    arguments = fields.get("arguments", {})
+    return is_quorum(arguments) and {"x-max-length-bytes", "x-dead-letter-exchange"} <= set(arguments)
+
+
+@rule
+def delivery_limit_keeps_prefetch(method, fields, channel, player):
+    """For each message that exceeds its delivery limit, RabbitMQ gives the consumer one message more than its prefetch."""
+    return method == "basic.consume" and channel.prefetch and "x-delivery-limit" in arguments_of(fields, channel, player)
+
+
+@rule
+def classic_queue_takes_leader_locator(method, fields, channel, player):
+    """RabbitMQ 3.10 refuses `x-queue-leader-locator` for a classic queue. Warren takes it, as RabbitMQ 4 does."""
+    arguments = fields.get("arguments", {})
+    return "x-queue-leader-locator" in arguments and not is_quorum(arguments)
