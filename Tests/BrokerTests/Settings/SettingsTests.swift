@@ -45,6 +45,20 @@ struct SettingsTests {
         return client
     }
 
+    @Test("a topic permission holds for every routing key of a message", arguments: ["CC", "BCC"])
+    func copies(header: String) throws {
+        let node = volatileNode()
+        apply(try Self.everyKind(), to: node)
+        let ann = client("ann", of: node)
+        for key in ["also", "other"] {
+            #expect(ann.closing == nil)
+            let properties = BasicProperties(headers: [header: .array([.string(key)])])
+            ann.publish("m", to: "amq.topic", key: "a", properties, 1)
+            ann.tick()
+        }
+        #expect(ann.closing?.text.hasPrefix("ACCESS_REFUSED - access to topic 'other'") == true)
+    }
+
     @Test(
         "every kind survives a crash, also after its segment is gone; a deleted guest stays deleted",
         arguments: [false, true], [false, true])
