@@ -26,7 +26,7 @@ final class BasicAuthentication: Sendable {
         if let (name, password) = given, Users.mayLogIn(name, isFromThisMachine: client.isOnThisMachine) {
             let account: Account?
             do {
-                account = try await settings.accounts.account(of: name, at: endpoint, for: client)
+                account = try await settings.lastInjector.account(of: name, at: endpoint, for: client)
             } catch {
                 throw APIFailure(error)
             }

@@ -23,6 +23,8 @@ struct HTTPConnection: Sendable {
     private let bodies: RequestBodies
     private let closed: @Sendable (_ address: String, _ reason: String) -> Void
     private let servesOnlyMetrics: Bool
+    /// How long a body may take: it holds memory that other requests need.
+    private let bodyTime: Duration
 
     var channel: any Channel { stream.channel }
 
@@ -49,6 +51,7 @@ struct HTTPConnection: Sendable {
         bodies = settings.bodies
         closed = settings.connectionClosed
         servesOnlyMetrics = settings.servesOnlyMetrics
+        bodyTime = settings.silence * 5
     }
 
     /// Returns when the connection is closed.
@@ -99,7 +102,7 @@ struct HTTPConnection: Sendable {
             var request = try APIRequest(head, from: Client(channel))
             if servesOnlyMetrics { return try await api.scrape(request) }
             // The password is checked first: the body of a stranger is never kept in memory.
-            let user = try await api.admit(request)
+            var user = try await api.admit(request)
             if isAwaited {
                 isAwaited = false
                 // If the client has gone, reading the body fails too.
@@ -109,6 +112,8 @@ struct HTTPConnection: Sendable {
                 return APIFailure.bad("the body ended before its end").reply
             }
             request.body = body
+            // The user may have been changed or deleted while the body came.
+            if !body.isEmpty || head.headers.contains(name: "transfer-encoding") { user = try await api.admit(request) }
             return await api.reply(to: request, from: user)
         } catch {
             // A client that is still sending would never see the answer on a connection that closes.
@@ -117,12 +122,16 @@ struct HTTPConnection: Sendable {
         }
     }
 
-    /// Reads a body; nil if it is cut off or badly framed. Throws if it is too large, or if all bodies in memory are
+    /// Reads a body; nil if it is cut off or badly framed. Throws if it is too slow or too large, or if all bodies in memory are
     /// too large together. `taken` is the memory that the caller must give back.
     private func readBody(_ parts: inout Parts, taken: inout Int) async throws(APIFailure) -> [UInt8]? {
         var bytes: [UInt8] = []
+        let deadline = ContinuousClock.now + bodyTime
         while let part = try? await parts.next() {
             guard case .body(let piece) = part else { return bytes }
+            guard ContinuousClock.now < deadline else {
+                throw APIFailure(status: 408, error: "request_timeout", reason: "the body comes too slowly")
+            }
             guard bytes.count + piece.readableBytes <= RequestBodies.largest else {
                 throw APIFailure(
                     status: 413, error: "payload_too_large", reason: "a body has up to \(RequestBodies.largest) bytes")

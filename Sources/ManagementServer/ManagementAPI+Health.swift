@@ -58,7 +58,7 @@ extension ManagementAPI {
     ]
 
     private func listeners(of own: NodeCondition) async throws -> [Listener] {
-        try await overviewWithListeners().listeners.filter { $0.node == own.name }
+        try await unrestricted.overviewWithListeners().listeners.filter { $0.node == own.name }
     }
 
     // MARK: Serving clients
@@ -147,7 +147,8 @@ extension ManagementAPI {
             let nodes = try await endpoint.nodes()
             guard nodes.count > 1 else { return .ok(["reason": "single node cluster"]) }
             let running = nodes.filter { $0.running == true }.map(\.name)
-            return .queues(try await allQueues(vhost: nil).filter { suffers($0, own.name, running) }, reason)
+            let queues = try await unrestricted.allQueues(vhost: nil).filter { suffers($0, own.name, running) }
+            return .queues(queues, reason, for: account)
         }
     }
 
@@ -156,13 +157,13 @@ extension ManagementAPI {
     func checkQuorumLeaders(_ request: APIRequest) async throws -> APIReply {
         let pattern = try request.parameters["pattern"].map { try NameExpression($0) }
         return try await check { _ in
-            let without = try await allQueues(vhost: try await vhostAsked(request)).filter { queue in
+            let without = try await unrestricted.allQueues(vhost: try await vhostAsked(request)).filter { queue in
                 guard let members = queue.members, let online = queue.online else { return false }
                 return !online.contains { $0 == queue.leader } || online.count <= members.count / 2
             }
             return .queues(
                 try pattern?.filter(without, name: \.name) ?? without,
-                "Detected quorum queues without an elected leader")
+                "Detected quorum queues without an elected leader", for: account)
         }
     }
 
@@ -172,6 +173,8 @@ extension ManagementAPI {
         do {
             verdict = try await judge(try await ownNode().condition())
         } catch let error as EndpointError {
+            // A missing permission says nothing about the broker's health.
+            if case .forbidden = error { throw error }
             verdict = .failed(error.message)
         }
         return try .json(verdict.fields, status: verdict.fields["status"] == "ok" ? 200 : 503)
@@ -204,14 +207,14 @@ private struct Verdict {
         return alarms.isEmpty ? .ok() : .failed(reason, ["alarms": .array(alarms)])
     }
 
-    /// Failed if there is a queue.
-    static func queues(_ queues: [QueueInfo], _ reason: String) -> Verdict {
-        let named = queues.map { queue -> JSONValue in
+    /// Failed if there is a queue. Names only those of virtual hosts that the user sees.
+    static func queues(_ queues: [QueueInfo], _ reason: String, for account: Account?) -> Verdict {
+        let named = queues.filter { account?.sees(vhost: $0.vhost) ?? true }.map { queue -> JSONValue in
             [
                 "readable_name": .string("queue '\(queue.name)' in vhost '\(queue.vhost)'"),
                 "name": .string(queue.name), "virtual_host": .string(queue.vhost), "type": .string(queue.type ?? ""),
             ]
         }
-        return named.isEmpty ? .ok() : .failed(reason, ["queues": .array(named)])
+        return queues.isEmpty ? .ok() : .failed(reason, ["queues": .array(named)])
     }
 }

@@ -8,17 +8,28 @@ struct ManagementAPI: Sendable {
     private(set) var endpoint: any ServedEndpoint
     /// That user.
     private(set) var account: Account?
+    private let wholeEndpoint: any ServedEndpoint
     let tls: ServerTLS?
+    let lastInjector: LastInjector
     private let authentication: BasicAuthentication
     private let browsers: BrowserGuard
     private let httpListeners: HTTPListeners
 
     init(endpoint: any ServedEndpoint, _ settings: ManagementSettings = ManagementSettings()) {
         self.endpoint = endpoint
+        wholeEndpoint = endpoint
         tls = settings.tls
+        lastInjector = settings.lastInjector
         authentication = BasicAuthentication(settings)
         browsers = BrowserGuard(hosts: settings.hostNames)
         httpListeners = settings.listeners
+    }
+
+    /// The API without the limits of the request's user. A health check must judge the whole broker, whoever asks.
+    var unrestricted: ManagementAPI {
+        var api = self
+        (api.endpoint, api.account) = (wholeEndpoint, nil)
+        return api
     }
 
     /// Checks the headers of a request and returns its user, before the body is read. Throws if the request is refused.
@@ -71,7 +82,7 @@ struct ManagementAPI: Sendable {
     /// The endpoint's overview, with the HTTP ports among its listeners.
     func overviewWithListeners() async throws -> Overview {
         var overview = try await endpoint.overview()
-        overview.listeners += httpListeners.all
+        if account?.has(.monitoring) ?? true { overview.listeners += httpListeners.all }
         return overview
     }
 

@@ -19,7 +19,7 @@ public struct ManagementSettings: Sendable {
     /// Called when a connection is closed because its client does not speak HTTP, with its address and the reason.
     public var connectionClosed: @Sendable (_ address: String, _ reason: String) -> Void = { _, _ in }
     /// Shared by all ports with these settings.
-    let accounts = KnownAccounts()
+    let lastInjector = LastInjector()
 
     /// This machine's own names unless told otherwise.
     public init(hostNames: [String] = [], bodies: RequestBodies = RequestBodies()) {

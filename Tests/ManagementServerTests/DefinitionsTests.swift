@@ -42,6 +42,18 @@ struct DefinitionsTests {
 
     private static let file = Repository.root.appending(path: "Tests/ConformanceTests/definitions/rabbitmq-3.10.json")
 
+    @Test("an import leaves out the user of the configuration, with its permissions")
+    func fixedUser() async throws {
+        try await withBroker { broker throws in
+            let definitions = """
+                {"users": [{"name": "ops", "password_hash": "", "tags": "administrator"}],
+                 "permissions": [{"user": "ops", "vhost": "/", "configure": "", "write": "", "read": ""}]}
+                """
+            #expect(try await broker.ask(.post, "definitions", definitions).status == 204)
+            #expect(try await broker.ask(.put, "queues/%2F/q", "{}").status == 201)
+        }
+    }
+
     @Test("what RabbitMQ 3.10 has exported comes out as it went in, and its users log in")
     func roundTrip() async throws {
         let text = try String(contentsOf: Self.file, encoding: .utf8)

@@ -65,6 +65,17 @@ import Testing
         }
     }
 
+    @Test("a user who is deleted while the body of a request comes is refused")
+    func deletedMeanwhile() async throws {
+        try await withListener { _, client, broker throws in
+            client.send(Self.request("PUT /api/vhosts/v", "Expect: 100-continue\r\nContent-Length: 2\r\n"))
+            #expect(try await client.answers(1) == [100])
+            try await broker.endpoint.clear([Setting.ID(.user, name: "guest")])
+            client.send("{}")
+            #expect(try await client.answers(2) == [100, 401])
+        }
+    }
+
     @Test("a stranger who expects 100 Continue is refused without it, and the connection ends")
     func refusedExpectation() async throws {
         try await withListener { _, client, _ throws in

@@ -111,6 +111,32 @@ struct HealthTests {
         }
     }
 
+    @Test("a check judges the whole broker for a user without permissions, and names nothing that the user cannot see")
+    func withoutPermissions() async throws {
+        try await withCluster { cluster in
+            let endpoint = cluster.endpoint(of: 1)
+            try await endpoint.declareQueue(vhost: "/", name: "q", settings: QueueSettings(type: "quorum"))
+            try await endpoint.set([.user(UserInfo(name: "guest", password: "guest", tags: ["management"]))])
+            try await endpoint.clear([Setting.ID(.permission, vhost: "/", name: "guest")])
+            let checks = Checks(endpoint)
+            for name in ["protocol-listener/amqp", "node-is-quorum-critical"] { try await checks.pass(name) }
+            try await cluster.inject(.node(cluster.names[2], .crash))
+            #expect(try await checks.fail("node-is-quorum-critical")["queues"] == [])
+        }
+    }
+
+    @Test("a node without a majority refuses a user's request, because its permissions may be old")
+    func oldPermissions() async throws {
+        try await withCluster { cluster in
+            try await cluster.endpoint(of: 1).declareQueue(vhost: "/", name: "q", settings: QueueSettings())
+            let isolated = Checks(cluster.endpoint(of: 3))
+            try await isolated.pass("/api/aliveness-test/%2F")
+            try await cluster.inject(.node(cluster.names[2], .isolate))
+            try await isolated.fail("is-in-service")
+            #expect(try await isolated.api.reply(to: .delete, "/api/queues/%2F/q/contents").status == 400)
+        }
+    }
+
     @Test("the leader of a mirrored queue is critical until the action sync has filled a mirror")
     func mirrors() async throws {
         try await withCluster { cluster in

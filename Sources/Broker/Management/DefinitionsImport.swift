@@ -68,6 +68,10 @@ struct DefinitionsImport {
 
     private mutating func addSettings(of definitions: BrokerDefinitions, to copy: SettingsCopy) throws(EndpointError) {
         var settings = target == nil ? Self.settings(of: definitions) : []
+        // A user of the configuration is not stored: it would stay an administrator that no list shows.
+        settings.removeAll {
+            ($0.id.kind == .user || $0.id.kind.belongsToUser) && copy.users.user(named: $0.id.name) != nil
+        }
         let own = VirtualHost(name: "").sortedExchanges
         for vhost in settings.vhosts where vhosts[vhost.name] == nil {
             for exchange in own {

@@ -62,17 +62,23 @@ extension EmbeddedEndpoint: Authorizing {
         in vhost: String, _ check: @escaping @Sendable (Rights) throws(ProtocolException) -> Void
     ) async throws(EndpointError) -> ProtocolException? {
         guard let user = account?.user.name else { return nil }
-        let found: (hasVhost: Bool, refusal: ProtocolException?) = try await ask { node, reply in
-            guard let host = node.virtualHosts[vhost] else { return reply((false, nil)) }
+        let found: Result<ProtocolException?, EndpointError> = try await ask { node, reply in
+            // Its permissions may be out of date, and the request may go on to a node that serves.
+            guard node.isServing else {
+                return reply(
+                    .failure(
+                        .refused("vhost '\(vhost)'", reason: ProtocolException.notServing(node.configuration.name).text)
+                    ))
+            }
+            guard let host = node.virtualHosts[vhost] else { return reply(.failure(.notFound("vhost '\(vhost)'"))) }
             do throws(ProtocolException) {
                 try check(Rights(of: user, in: host, node: node))
-                reply((true, nil))
+                reply(.success(nil))
             } catch {
-                reply((true, error))
+                reply(.success(error))
             }
         }
-        guard found.hasVhost else { throw .notFound("vhost '\(vhost)'") }
-        return found.refusal
+        return try found.get()
     }
 
     /// The overview without the figures that would count other users' vhosts and clients.

@@ -68,7 +68,12 @@ extension EmbeddedEndpoint: Configuring {
 
     /// Applies changes in their order, a slice at a time.
     func change(_ changes: [TopologyChange], about resource: String) async throws(EndpointError) {
-        try await inSlices(changes, about: resource, cost: \.cost) { $0.change($1, completed: $2) }
+        try await inSlices(changes, about: resource, cost: \.cost) { node, change, completed in
+            node.change(change) { answer in
+                if case .done = answer, let event = change.event(by: account?.user.name) { node.report(event) }
+                completed(answer)
+            }
+        }
     }
 
     /// Begins the work for a slice of the items in one tick, so that they share a write to the disk, and waits for their
@@ -101,6 +106,18 @@ extension EmbeddedEndpoint: Configuring {
 }
 
 extension TopologyChange {
+    /// The line for the log if it changes who may do what.
+    fileprivate func event(by user: String?) -> BrokerEvent? {
+        let (id, isRemoved): (Setting.ID, Bool)
+        switch self {
+        case .setSetting(let setting): (id, isRemoved) = (setting.id, false)
+        case .clearSetting(let cleared): (id, isRemoved) = (cleared, true)
+        default: return nil
+        }
+        guard [.user, .permission, .topicPermission].contains(id.kind) else { return nil }
+        return .accessChanged(id.description, isRemoved: isRemoved, by: user)
+    }
+
     /// Its share of a slice. A policy fills one: it is matched with all queues of its vhost.
     fileprivate var cost: Int {
         switch self {

@@ -17,8 +17,12 @@ public enum BrokerEvent: Hashable, Sendable {
     case connectionClosed(user: String, address: String, reason: String)
     /// The broker closed a channel because of its client.
     case channelClosed(user: String, address: String, reason: String)
+    /// A user or a permission was set or removed, by a user of the management API or by this process.
+    case accessChanged(String, isRemoved: Bool, by: String?)
     /// Publishers are blocked (with a reason) or may continue (nil).
     case publishersBlocked(reason: String?)
+    /// A quorum queue that dead-letters at least once has a dead letter that no queue takes.
+    case keepsDeadLetters(queue: String, vhost: String)
     /// This node leads the cluster's metadata from now on.
     case leadsMetadata
     /// This node leads a quorum queue from now on.
@@ -31,8 +35,10 @@ public enum BrokerEvent: Hashable, Sendable {
     /// How serious the event is.
     public var level: Level {
         switch self {
-        case .loginRefused, .connectionClosed, .channelClosed, .publishersBlocked(.some), .node(_, false): .warning
-        case .publishersBlocked(nil), .leadsMetadata, .leadsQueue, .node(_, true), .serves(true): .info
+        case .loginRefused, .connectionClosed, .channelClosed, .keepsDeadLetters, .publishersBlocked(.some),
+            .node(_, false):
+            .warning
+        case .accessChanged, .publishersBlocked(nil), .leadsMetadata, .leadsQueue, .node(_, true), .serves(true): .info
         case .serves(false): .error
         }
     }
@@ -45,8 +51,12 @@ public enum BrokerEvent: Hashable, Sendable {
             "closed a connection of '\(user)' from \(address): \(reason)"
         case .channelClosed(let user, let address, let reason):
             "closed a channel of '\(user)' from \(address): \(reason)"
+        case .accessChanged(let what, let isRemoved, let user):
+            "\(what) was \(isRemoved ? "removed" : "set")\(user.map { " by '\($0)'" } ?? "")"
         case .publishersBlocked(let reason?): "publishers are blocked: \(reason)"
         case .publishersBlocked(nil): "publishers go on"
+        case .keepsDeadLetters(let name, let vhost):
+            "queue '\(name)' in vhost '\(vhost)' keeps its dead letters: no queue is bound for the first, or that queue is full"
         case .leadsMetadata: "leads the cluster's metadata"
         case .leadsQueue(let name, let vhost): "leads the quorum queue '\(name)' in vhost '\(vhost)'"
         case .node(let name, let isUp): isUp ? "\(name) is up" : "\(name) is down"

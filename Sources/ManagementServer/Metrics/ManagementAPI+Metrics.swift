@@ -14,7 +14,7 @@ extension ManagementAPI {
     func detailedMetrics(_ request: APIRequest) async throws -> APIReply {
         let (families, vhosts) = (request.values(of: "family"), request.values(of: "vhost"))
         var text = try await self.text(of: Scrape(families: families, vhosts: vhosts.isEmpty ? nil : Set(vhosts)))
-        try await addClusterMetrics(families, to: &text)
+        try await unrestricted.addClusterMetrics(families, to: &text)
         return text.reply
     }
 
