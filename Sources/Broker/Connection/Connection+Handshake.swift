@@ -73,7 +73,7 @@ extension Connection {
         case .connectionCloseOK: close()
         case .connectionClose:
             send(ConnectionCloseOK(), on: 0)
-            awaitsHangUp = false
+            closesLeft -= 1
         default: break
         }
         return frame.byteCount
@@ -163,7 +163,7 @@ extension Connection {
 
     /// Ends the connection and tells the client why, if the handshake has got that far.
     func fail(_ exception: ProtocolException, method: MethodID? = nil) {
-        awaitsHangUp = false
+        closesLeft = 0
         if refusal == nil { reportClose(exception.text) }
         let reason = ConnectionClose(
             replyCode: exception.code.rawValue, replyText: exception.text,

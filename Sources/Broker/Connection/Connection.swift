@@ -90,9 +90,9 @@ public final class Connection {
     @exclusivity(unchecked) private(set) var isCloseAsked = false
     /// When the connection closes although channels still wait for answers, which may never come.
     private(set) var closeDeadline: Instant?
-    /// Whether the socket of a finished connection should stay open until the client closes it. Some clients send
-    /// `connection.close` twice and expect two answers, as RabbitMQ gives them.
-    public internal(set) var awaitsHangUp = false
+    /// How many more `connection.close` are answered after the first. Some clients send one from each of their threads,
+    /// and RabbitMQ answers them all.
+    var closesLeft = 0
     /// Moves this connection's bytes. The node does not keep it alive.
     public weak var transport: (any Transport)?
 
@@ -216,6 +216,9 @@ public final class Connection {
     /// Whether the connection is over once its outbound bytes are sent.
     public var isFinished: Bool { phase == .closed }
 
+    /// Whether the socket of a finished connection should stay open until the client closes it.
+    public var awaitsHangUp: Bool { closesLeft > 0 }
+
     /// Whether bytes should be read from the client at all.
     public var wantsReading: Bool { !isReadingPaused }
 
@@ -304,7 +307,7 @@ public final class Connection {
         closeChannels()
         send(ConnectionCloseOK(), on: 0)
         close()
-        awaitsHangUp = true
+        closesLeft = Limits.repeatedCloses
     }
 
     /// Ends the connection after its transport has closed. Unacknowledged deliveries go back to their queues in slices.

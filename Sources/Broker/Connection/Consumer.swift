@@ -9,6 +9,7 @@ final class Consumer: Ranked {
     unowned let queue: Queue
     let isAutomaticAck: Bool
     let isExclusive: Bool
+    private let takesReplies: Bool
     let arguments: FieldTable
     let priority: Int32
     /// Most deliveries unacknowledged at once; 0 means no limit (RabbitMQ, "Consumer Prefetch").
@@ -36,6 +37,7 @@ final class Consumer: Ranked {
         self.queue = queue
         isAutomaticAck = consume.noAck
         isExclusive = consume.exclusive
+        takesReplies = queue.isForReplies
         self.prefetch = prefetch
         arguments = consume.arguments
         priority = Int32(clamping: arguments[ConsumerArguments.priority]?.integer ?? 0)
@@ -49,9 +51,10 @@ final class Consumer: Ranked {
     }
 
     /// Whether the prefetch limits of the consumer and its channel allow another delivery. Automatic acks use up no
-    /// credit, but wait while the channel has none, as in RabbitMQ.
+    /// credit, but wait while the channel has none, as in RabbitMQ. Direct replies do not wait: a worker may need one
+    /// before it can acknowledge its job.
     @inline(__always)
     func hasCredit(on channel: Channel) -> Bool {
-        (prefetch == 0 || unacked < prefetch) && channel.hasChannelCredit
+        (prefetch == 0 || unacked < prefetch) && (channel.hasChannelCredit || takesReplies)
     }
 }

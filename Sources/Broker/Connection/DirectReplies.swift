@@ -41,6 +41,8 @@ extension Channel {
         guard consume.noAck else { throw ProtocolException(.preconditionFailed, "reply consumer cannot acknowledge") }
         guard replyQueue == nil else { throw ProtocolException(.preconditionFailed, "reply consumer already set") }
         let queue = Queue(at: ReplyAddress(on: node), in: connection.virtualHost, node: node)
+        // Nothing moves replies to the disk: a client that reads none must not block all publishers.
+        queue.limits.maxBytes = node.configuration.memoryLimit / 8
         node.keepUnlisted(queue)
         replyQueue = queue
         let consumer = Consumer(consume, channel: self, queue: queue, prefetch: 0)
@@ -62,6 +64,13 @@ extension Node {
         return true
     }
 
+    /// The consumer of a reply queue has ended.
+    func endReplies(to queue: Queue) {
+        _ = retire(queue)
+        // Relays of other nodes have cached routes to the queue.
+        topologyVersion += 1
+    }
+
     /// Answers a `queue.declare` of an address, by which a server asks whether its client is still there. The name alone
     /// can always be declared: some libraries declare each queue that they consume.
     func declareReplies(
@@ -77,7 +86,9 @@ extension Node {
 
     /// The reply queue at an address. For another node it is made for this one use: only that node knows whether it exists.
     private func replyQueue(at address: ReplyAddress, in host: VirtualHost) -> Queue? {
-        guard address.node != number else { return queue(id: address.id) }
+        guard address.node != number else {
+            return queue(id: address.id).flatMap { $0.virtualHost === host ? $0 : nil }
+        }
         guard cluster?.peersUp.contains(address.node) == true else { return nil }
         return Queue(at: address, in: host, node: self)
     }

@@ -36,6 +36,10 @@ enum Limits {
     static let deadLetterBytesPerTick = 1_048_576
     /// Dead-lettering that finds no room at the target is retried after this, nanoseconds.
     static let deadLetterPauseNanoseconds: UInt64 = 1_000_000
+    /// Most different keys in the `CC` and `BCC` of a message. Each is routed by itself, within one tick.
+    static let copyKeys = 256
+    /// How many `connection.close` of one client are answered after the first.
+    static let repeatedCloses = 4096
     /// How often a quorum queue looks again whether a queue takes a dead letter that it keeps.
     static let keptDeadLetterMilliseconds: UInt64 = 1000
     /// How long the deletion of a queue waits for its last dead letters, milliseconds.

@@ -22,7 +22,7 @@ extension Node {
             for (consumer, queue) in ending.prefix(Limits.consumersPerSlice) {
                 queue.remove(consumer)
                 node.letGo(of: queue)
-                if queue.isForReplies { _ = node.retire(queue) }
+                if queue.isForReplies { node.endReplies(to: queue) }
                 if queue.isAbandoned { node.submit(.reap(queueID: queue.id), from: .node, in: queue.virtualHost) }
             }
             ending = ending.dropFirst(Limits.consumersPerSlice)

@@ -3,7 +3,7 @@ internal import AMQP
 /// What the properties of a publish ask of the broker: copies for the keys in `CC` and `BCC`, and replies to the
 /// publisher's channel. See `ContentHeaderScan.hasAddresses`.
 struct Addressing {
-    /// More routing keys.
+    /// More routing keys, each once.
     private(set) var copies: [[UInt8]] = []
     /// The content header for the queues: without `BCC`, and with the address of the channel as `reply_to`.
     let header: [UInt8]
@@ -34,6 +34,18 @@ struct Addressing {
             parts.setHeaders(headers)
         }
         header = parts.payload
+        var seen: Set<[UInt8]> = []
+        copies.removeAll { !seen.insert($0).inserted }
+        guard copies.count <= Limits.copyKeys else {
+            throw ProtocolException(
+                .preconditionFailed,
+                "invalid message: CC and BCC have \(copies.count) keys; \(Limits.copyKeys) are allowed")
+        }
+        // Consumers and other nodes refuse a longer frame.
+        guard header.count <= Int(Limits.frameMax) - FrameHeader.overhead else {
+            throw ProtocolException(
+                .preconditionFailed, "invalid message: with the address for replies its properties exceed a frame")
+        }
     }
 }
 

@@ -33,7 +33,11 @@ enum QueueArguments {
 
     /// Throws for a new queue that RabbitMQ refuses, and for a stream.
     static func check(_ definition: QueueDefinition, queue: String, virtualHost: String) throws(ProtocolException) {
-        let reader = ArgumentReader(definition.arguments, queue: queue, virtualHost: virtualHost)
+        let isQuorum = definition.isQuorum
+        // The arguments of other types are refused by their names, after the values of all others have been checked.
+        let foreign = (isQuorum ? ofClassicQueues : ofQuorumQueues) + ofStreams
+        let own = FieldTable(definition.arguments.pairs.filter { !foreign.contains($0.name) })
+        let reader = ArgumentReader(own, queue: queue, virtualHost: virtualHost)
         _ = try DeadLetterTarget(definition.arguments, queue: queue, virtualHost: virtualHost)
         try checkType(reader)
         _ = try QueueLimits(definition.arguments, queue: queue, virtualHost: virtualHost)
@@ -48,9 +52,9 @@ enum QueueArguments {
             throw reader.invalid(version, "\"unsupported queue version '\(number)'\"")
         }
         _ = try reader.boolean(singleActiveConsumer)
-        let isQuorum = definition.isQuorum
         if isQuorum { try QuorumSettings.check(reader) }
-        try reader.refuse((isQuorum ? ofClassicQueues : ofQuorumQueues) + ofStreams, isQuorum: isQuorum)
+        try ArgumentReader(definition.arguments, queue: queue, virtualHost: virtualHost).refuse(
+            foreign, isQuorum: isQuorum)
         if isQuorum { try QuorumSettings.check(definition, queue: queue, virtualHost: virtualHost) }
     }
 

@@ -310,7 +310,11 @@ final class TransactionEnd: CommitWaiter {
         var budget = Limits.sliceEntries
         while budget > 0, var publish = publishes.popFirst() {
             budget -= max(1, publish.queues.count)
-            if publish.queues.contains(where: \.isDeleted) { publish.replaceDeletedQueues() }
+            if publish.queues.contains(where: \.isDeleted) {
+                publish.replaceDeletedQueues()
+                // A quorum queue must keep such a dead letter.
+                if publish.queues.isEmpty, mustArrive, self.channel == nil { isIncomplete = true }
+            }
             if !isCommit {
                 if let record = publish.message.record { node.store.release(record) }
             } else if publish.message.isMandatory, publish.queues.isEmpty {

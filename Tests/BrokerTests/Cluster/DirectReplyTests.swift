@@ -39,6 +39,8 @@ struct DirectReplyTests {
     @Test("a server on another node learns whether the client is there, and the reply queue is freed with its channel")
     func declared() throws {
         #expect(cluster.ask(server, QueueDeclare(queue: address, passive: true)) == "queue.declare-ok")
+        server.publish("in time", key: address, BasicProperties(), 1)
+        #expect(cluster.run { client.bodies == ["in time"] })
         let queue = Glimpse(try cluster.node(1).queue(id: try #require(ReplyAddress(address)).id))
         #expect(!queue.isGone)
         #expect(cluster.ask(client, ChannelClose()) == "channel.close-ok")
@@ -46,6 +48,28 @@ struct DirectReplyTests {
         #expect(cluster.ask(server, QueueDeclare(queue: address, passive: true)) == "channel.close")
         #expect(server.closing?.code == 404)
         #expect(queue.isGone)
+    }
+
+    @Test("replies do not wait for the channel's prefetch: a worker needs them to finish its job")
+    func prefetch() throws {
+        #expect(cluster.ask(client, QueueDeclare(queue: "m")) == "queue.declare-ok")
+        #expect(cluster.ask(client, BasicQos(prefetchCount: 1, global: true)) == "basic.qos-ok")
+        #expect(cluster.ask(client, BasicConsume(queue: "m")) == "basic.consume-ok")
+        client.publish(1)
+        #expect(cluster.run { client.bodies == ["m0"] })
+        server.publish("reply", key: address, BasicProperties(), 1)
+        #expect(cluster.run { client.bodies == ["m0", "reply"] })
+    }
+
+    @Test("a request whose properties would exceed a frame with the address is refused")
+    func longHeader() throws {
+        func properties(_ padding: Int) -> BasicProperties {
+            BasicProperties(headers: ["p": .bytes(Array(repeating: 1, count: padding))], replyTo: DirectReplyTo.name)
+        }
+        var bare = WireWriter()
+        ContentHeader(bodySize: 1, properties: properties(0)).encode(into: &bare)
+        client.publish("m", key: "requests", properties(Int(Limits.frameMax) - FrameHeader.overhead - bare.count), 1)
+        #expect(cluster.run { client.closing?.code == 406 })
     }
 
     @Test("a reply to a node that is down is dropped and confirmed")
@@ -63,5 +87,35 @@ struct DirectReplyTests {
         #expect(ReplyAddress("\(DirectReplyTo.name).3.\(String(id, radix: 36))") == nil)
         let elsewhere = "\(DirectReplyTo.name).9.\(String(ReplyAddress.idBits, radix: 36))"
         #expect(cluster.ask(server, QueueDeclare(queue: elsewhere, passive: true)) == "channel.close")
+    }
+}
+
+@Suite("Limits of addresses")
+struct AddressLimitTests {
+    private let node = Node(NodeConfiguration(memoryLimit: 64 << 20, seed: 1), now: Instant(nanoseconds: 1_000_000_000))
+
+    @Test("replies that their client does not read are dropped before they block publishers")
+    func unreadReplies() throws {
+        let (client, server) = (try WireClient(node, opening: [1]), try WireClient(node, opening: [1]))
+        client.send(BasicConsume(queue: DirectReplyTo.name, noAck: true), 1)
+        client.fillTransport()
+        let queue = try #require(client.connection.sortedChannels[0].replyQueue)
+        for _ in 0..<100 {
+            server.publish([UInt8](repeating: 1, count: 100_000), to: queue.name, 1)
+            server.tick()
+        }
+        #expect(queue.readyCount == (8 << 20) / 100_000)
+    }
+
+    @Test("a message has at most 256 different keys in CC and BCC")
+    func copyKeys() throws {
+        let client = try WireClient(node, opening: [1])
+        for count in [Limits.copyKeys, Limits.copyKeys + 1] {
+            #expect(client.closing == nil)
+            let keys = FieldValue.array((0..<count).map { .string("\($0)") })
+            client.publish("m", key: "q", BasicProperties(headers: ["CC": keys, "BCC": keys]), 1)
+            client.tick()
+        }
+        #expect(client.closing?.code == 406)
     }
 }

@@ -103,7 +103,7 @@ import Testing
         }
         host.removeExchange(chain[chain.count - 1])
         #expect(host.exchanges["e0"] == nil && host.exchanges["e50000"] == nil)
-        #expect(host.exchanges.count == 6, "those that every vhost has stay")
+        #expect(host.exchanges.count == 7, "those that every vhost has stay")
     }
 
     @Test("a binding with an argument that is no number is found again")

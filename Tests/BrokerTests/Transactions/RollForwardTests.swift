@@ -212,7 +212,7 @@ struct RollForwardTests {
         #expect(client.names.last == "queue.delete-ok" && node.rollForward.sorted.isEmpty)
         // Earlier builds have left the last slip in the journal.
         let slips = node.rollForward.outbox(for: .queue(id), in: node).slips
-        node.keep([], in: slips, as: 1 << 60)
+        node.keep([], in: slips, as: 1 << 53)
         client.settle(disk)
         let copy = disk.afterCrash()
         let (again, _) = try copy.start { $0.incarnation = 2 }

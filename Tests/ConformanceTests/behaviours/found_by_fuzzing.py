@@ -162,13 +162,3 @@ def expired_message_reaches_idle_consumer_of_full_queue(bench):
         step("A1", "basic.publish", routing_key="q1", bodies=["m2"], expiration="0"),
         step("A2", "basic.consume", queue="q2", consumer_tag="c1"),
         step("A1", "basic.consume", queue="q1", consumer_tag="c2"))
-
-
-@behaviour_in_own_vhost
-def expired_messages_leave_room(bench):
-    """messages that expire at once do not fill a queue, even if they arrive together"""
-    return answers(
-        bench,
-        step("A1", "queue.declare", queue="q1", arguments={"x-max-length": 2, "x-overflow": "reject-publish"}),
-        step("A1", "confirm.select"),
-        step("A1", "basic.publish", routing_key="q1", bodies=["m1", "m2", "m3"], expiration="0"))

@@ -204,6 +204,6 @@ def product_and_capabilities(bench):
 
 @behaviour
 def second_close(bench):
-    """a second connection.close, right after the answer to the first, is answered too"""
+    """each further connection.close, right after the answer to the first, is answered too"""
     wire = bench.wire()
-    return [wire.call(0, spec.Connection.Close(200, "", 0, 0)) for _ in range(2)]
+    return [wire.call(0, spec.Connection.Close(200, "", 0, 0)) for _ in range(4)]

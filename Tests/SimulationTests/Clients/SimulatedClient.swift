@@ -40,7 +40,7 @@ final class SimulatedClient {
         administering = simulation.random.between(1, 15)
         largeBodies = simulation.random.pick([0, 2, 20])
         hastiness = simulation.random.pick([0, 0, 60])
-        owesLargeTransaction = !isScripted && simulation.random.chance(4)
+        owesLargeTransaction = !isScripted && simulation.random.chance(12)
     }
 
     var isHung: Bool { hungUntil > simulation.time }

@@ -9,8 +9,8 @@ extension ClassicQueue {
     /// Returns false if the request has been postponed, because dropping takes longer. It does not wait for messages that
     /// come later, nor for more than `Limits.catchUpMilliseconds`: the target of dead letters may be stuck.
     func catchUp(before pending: PendingRequest, budget: inout Int) -> Bool {
+        deliverWaiting(budget: &budget)
         let before = readyCount
-        if isScheduled { _ = deliver(budget: min(budget, Limits.deliveriesPerTurn)) }
         if hasExpiring { _ = dropExpired() }
         budget -= max(0, before - readyCount)
         if isNotedOverLength { _ = dropHead(budget: &budget) }

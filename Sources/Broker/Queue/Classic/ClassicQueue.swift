@@ -281,6 +281,13 @@ final class ClassicQueue {
         return budget
     }
 
+    /// Gives waiting consumers a turn ahead of the tick's deliveries, and takes it from a budget of messages.
+    func deliverWaiting(budget: inout Int) {
+        guard isScheduled else { return }
+        let share = min(budget, Limits.deliveriesPerTurn)
+        budget -= share - deliver(budget: share)
+    }
+
     private func deliverRun(to consumer: Consumer, limit: Int) -> Int {
         // Each use of an unowned reference costs two atomic operations: read them once.
         let (channel, queue): (Channel, Queue) = (consumer.channel, queue)

@@ -13,7 +13,10 @@ extension Node {
                 overLength += queues[place...]
                 break
             }
-            if !queue.isDeleted, queue.stored?.dropHead(budget: &budget) == false { overLength.append(queue) }
+            guard !queue.isDeleted, let classic = queue.stored else { continue }
+            // Dead letters may have come after the deliveries, and a consumer may wait for them.
+            classic.deliverWaiting(budget: &budget)
+            if !classic.dropHead(budget: &budget) { overLength.append(queue) }
         }
     }
 }

@@ -94,7 +94,8 @@ struct DeathHeader {
             if let expiration = parts.expiration { death["original-expiration"] = .bytes(expiration) }
             deaths = Self.add(death, to: &headers)
             if !keepsCopies { headers[CopyHeader.open.rawValue] = nil }
-            self.copies = keepsCopies ? copies : []
+            var seen: Set<[UInt8]> = []
+            self.copies = keepsCopies ? Array(copies.filter { seen.insert($0).inserted }.prefix(Limits.copyKeys)) : []
             parts.setHeaders(headers)
             parts.expiration = nil
             bytes = parts.payload

@@ -184,7 +184,10 @@ extension Node {
         guard let shape = MessageRecord.shape(journaled: message), !shape.isChunked, let base = message.baseAddress
         else { return .gone }
         let start = base - MessageRecord.memoryBytes
-        guard let letter = letter(start, shape, of: queue, to: target, reason) else { return keeps([]) ? .kept : .gone }
+        let hasExchange = queue.virtualHost.exchanges[String(decoding: target.exchange, as: UTF8.self)] != nil
+        if !hasExchange, keeps([]) { return .kept }
+        // A dead letter that cannot be written would wait for ever.
+        guard let letter = letter(start, shape, of: queue, to: target, reason) else { return .gone }
         guard !keeps(letter.queues) else { return .kept }
         guard !letter.queues.isEmpty else {
             countUnroutable(letter)

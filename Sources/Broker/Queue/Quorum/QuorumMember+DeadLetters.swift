@@ -38,6 +38,7 @@ extension QuorumMember {
         }
         let (last, transaction) = transaction(after: first, of: quorum)
         guard last > first else {
+            node.report(.keepsDeadLetters(queue: quorum.queue.name, vhost: quorum.queue.virtualHost.name))
             deadLettering.retryAt = node.now.advanced(milliseconds: Limits.keptDeadLetterMilliseconds).nanoseconds
             return
         }

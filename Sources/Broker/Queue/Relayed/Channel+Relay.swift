@@ -13,7 +13,10 @@ extension Channel {
         }
         // Deleted queues are left out. If another node leads a queue by now, the message is refused, or passed on with
         // its transaction.
-        let queues = ids.compactMap { node.queue(id: $0) }
+        // The sender of a direct reply has only an address, which may be one of another virtual host.
+        let queues = ids.compactMap { node.queue(id: $0) }.filter {
+            !$0.isForReplies || $0.virtualHost === connection.virtualHost
+        }
         let route = Route(
             key: Array(payload), virtualHost: connection.virtualHost, exchange: relays.exchange, queues: queues,
             dependsOnHeaders: false, version: node.topologyVersion, isRelayed: true,
