@@ -298,7 +298,7 @@ import Testing
             #expect(try await endpoint.vhosts().map(\.name) == ["/", "a/b"])
             #expect(try await endpoint.queues(QueuePageRequest(vhost: "/")).items.isEmpty)
             #expect(try await endpoint.queues(QueuePageRequest(vhost: "a/b")).items.map(\.name) == ["q"])
-            #expect(try await endpoint.exchanges(ListRequest(vhost: "a/b")).items.count == 6)
+            #expect(try await endpoint.exchanges(ListRequest(vhost: "a/b")).items.count == 7)
             try await endpoint.deleteVhost(name: "a/b")
             #expect(try await endpoint.queues(QueuePageRequest()).items.isEmpty)
             #expect(

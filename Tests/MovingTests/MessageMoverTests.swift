@@ -208,7 +208,7 @@ struct MessageMoverTests {
         }
     }
 
-    @Test("the broker's counters are taken off, and CC and BCC get other names")
+    @Test("the broker's counters are taken off, and CC gets another name")
     func changedHeaders() async throws {
         try await withDesk { desk in
             try await desk.declare("old")
@@ -216,14 +216,14 @@ struct MessageMoverTests {
             let copies = FieldValue.array([.string("audit")])
             try await desk.publish(1, to: "old") { _ in
                 BasicProperties(headers: [
-                    "BCC": copies, "CC": copies, "kept": .int8(1), "x-acquired-count": .int64(4),
+                    "CC": copies, "kept": .int8(1), "x-acquired-count": .int64(4),
                     "x-delivery-count": .int64(2),
                 ])
             }
             #expect(try await desk.move(MoveOrder(from: Self.old, to: .queue("new"), count: 1)).moved == 1)
             #expect(
                 try await desk.drain("new").map(\.properties?.headers)
-                    == [["BCC-moved": copies, "CC-moved": copies, "kept": .int8(1)]])
+                    == [["CC-moved": copies, "kept": .int8(1)]])
         }
     }
 

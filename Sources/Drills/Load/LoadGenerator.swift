@@ -96,6 +96,7 @@ public struct LoadGenerator: Sendable {
     }
 
     private func product(of connection: ClientConnection) -> String {
+        if let version = connection.serverProperties["warren_version"]?.text { return "Warren \(version)" }
         let name = connection.serverProperties["product"]?.text ?? "?"
         let version = connection.serverProperties["version"]?.text ?? "?"
         return "\(name) \(version)"

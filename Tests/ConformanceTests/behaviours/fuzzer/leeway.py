@@ -161,6 +161,13 @@ def priority_queue_expires_at_once(method, fields, channel, player):
 
 
 @rule
+def burst_expires_together(method, fields, channel, player):
+    """Messages with no time to live that come in one write expire after it. Until then they count for Warren's limit."""
+    is_burst = fields.get("expiration") == "0" and len(fields.get("bodies", [])) > 1
+    return is_burst and any(refuses_when_full(queue.arguments) for queue in player.queues.values())
+
+
+@rule
 def consumers_give_back_one_by_one(method, fields, channel, player):
     """RabbitMQ takes back the messages of a channel's consumers one consumer after the other. Warren takes them back in
     the queue's order. Quorum queues differ also when the channel closes, which any step may cause."""
