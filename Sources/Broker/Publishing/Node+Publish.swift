@@ -104,23 +104,33 @@ extension Node {
             unroutable(message, on: publish.route, from: publisher.channel)
             return .settled
         }
-        if publish.route.mayRefuse, !publisher.mustArrive(on: publish.route),
-            publish.queues.contains(where: { $0.refuses(message) })
-        {
+        if publish.route.mayRefuse, isRefused(publish, from: publisher) {
             enqueueWhereRoom(record, of: publish)
             return .refused
         }
         return put(record, message, into: publish.queues) ? .mustBeDurable : .settled
     }
 
-    /// Some queues refuse the message, and may dead-letter it. The others take it.
+    private func isRefused(_ publish: Publish, from publisher: Publisher) -> Bool {
+        guard !publisher.mustArrive(on: publish.route) else { return false }
+        // Other publishers may be in the middle of a queue's deliveries.
+        if case .client = publisher {
+            for queue in publish.queues { queue.classic?.makeRoom(forBodyBytes: publish.message.bodyBytes) }
+        }
+        return publish.queues.contains { $0.refuses(publish.message) }
+    }
+
+    /// Some queues refuse the message, and may dead-letter it. The others take it, before any dead letter of it.
     private func enqueueWhereRoom(_ record: RecordPosition, of publish: Publish) {
         let taking = publish.queues.filter { !$0.refuses(publish.message) }
+        let dying = publish.queues.filter { $0.limits.deadLettersRefused && $0.refuses(publish.message) }
         publish.route.exchange.counters.publishOut &-= UInt64(publish.queues.count - taking.count)
-        for queue in publish.queues where queue.limits.deadLettersRefused && queue.refuses(publish.message) {
-            deadLetterRefused(record, by: queue)
+        if !taking.isEmpty {
+            store.memory.retain(record)
+            put(record, publish.message, into: taking)
         }
-        if taking.isEmpty { store.release(record) } else { put(record, publish.message, into: taking) }
+        for queue in dying { deadLetterRefused(record, by: queue) }
+        store.release(record)
     }
 
     /// Appends a message to local queues, and journals it if necessary. Returns whether its confirm must wait for the disk.

@@ -162,3 +162,41 @@ def expired_message_reaches_idle_consumer_of_full_queue(bench):
         step("A1", "basic.publish", routing_key="q1", bodies=["m2"], expiration="0"),
         step("A2", "basic.consume", queue="q2", consumer_tag="c1"),
         step("A1", "basic.consume", queue="q1", consumer_tag="c2"))
+
+
+@behaviour_in_own_vhost
+def message_comes_before_its_dead_letter(bench):
+    """a queue gets a message before the dead letter that another queue makes by refusing it"""
+    refusing = {
+        "x-max-length": 0, "x-overflow": "reject-publish-dlx", "x-dead-letter-exchange": "",
+        "x-dead-letter-routing-key": "q2"}
+    return answers(
+        bench,
+        step("A1", "queue.declare", queue="q1", arguments=refusing),
+        step("A1", "queue.declare", queue="q2"),
+        step("A1", "basic.consume", queue="q2", consumer_tag="c1"),
+        step("B1", "basic.publish", routing_key="q2", bodies=["m1"], headers={"CC": ["q1"]}))
+
+
+@behaviour_in_own_vhost
+def burst_stops_at_limit(bench):
+    """publishes that come in one write are refused at the length limit, though a consumer takes the first"""
+    return answers(
+        bench,
+        step("A1", "queue.declare", queue="q1", arguments={"x-max-length": 1, "x-overflow": "reject-publish"}),
+        step("A2", "basic.qos", prefetch_count=1),
+        step("A2", "basic.consume", queue="q1", consumer_tag="c1"),
+        step("B1", "basic.publish", routing_key="q1", bodies=["m1", "m2", "m3"]))
+
+
+@behaviour_in_own_vhost
+def earlier_requeue_drops_no_new_message(bench):
+    """a queue without room that has dropped a requeued message passes a later one on to a new consumer"""
+    return answers(
+        bench,
+        step("A1", "queue.declare", queue="q1", arguments={"x-max-length": 0}),
+        step("A1", "basic.consume", queue="q1", consumer_tag="c1"),
+        step("B1", "basic.publish", routing_key="q1", bodies=["m1"]),
+        step("A1", "channel.close"),
+        step("A2", "basic.consume", queue="q1", consumer_tag="c2"),
+        step("B1", "basic.publish", routing_key="q1", bodies=["m2"]))

@@ -124,6 +124,16 @@ final class ClassicQueue {
         return limits.isOver(count: readyCount + count, bytes: readyBytes &+ bodyBytes)
     }
 
+    /// Lets waiting consumers take messages now, if the queue would refuse one more. That shows whether they still wait:
+    /// otherwise all publishes of one read would pass the limit.
+    func makeRoom(forBodyBytes bodyBytes: Int) {
+        guard limits.rejectsPublishes, limits.isOver(count: readyCount + 1, bytes: readyBytes &+ bodyBytes) else {
+            return
+        }
+        var budget = Limits.deliveriesPerTurn
+        deliverWaiting(budget: &budget)
+    }
+
     /// Whether the oldest messages must go. A queue that refuses publishes keeps them, also when commits and requeued
     /// messages have made it longer than its limit. A mirror leaves that to its leader.
     private var isOverLength: Bool {
@@ -184,7 +194,7 @@ final class ClassicQueue {
         // The next message may expire earlier than the dropped ones.
         if hasExpiring { watchHead() }
         guard !isOverLength || budget > 0 else { return false }
-        isNotedOverLength = false
+        (isNotedOverLength, isOverLengthByRequeue) = (false, false)
         return true
     }
 
@@ -267,9 +277,7 @@ final class ClassicQueue {
         defer { arrivalForConsumer = nil }
         if isHeldBack { return budget }
         var budget = budget
-        if isOverLengthByRequeue {
-            isOverLengthByRequeue = !dropHead(budget: &budget)
-        }
+        if isOverLengthByRequeue { _ = dropHead(budget: &budget) }
         if hasExpiring, !dropExpired() { return budget }
         while budget > 0, readyCount > 0, let consumer = rotation.next() {
             let delivered = deliverRun(to: consumer, limit: rotation.activeCount == 1 ? budget : 1)

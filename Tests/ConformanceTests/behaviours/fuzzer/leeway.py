@@ -47,9 +47,12 @@ def is_quorum(arguments):
     return arguments.get("x-queue-type") == "quorum"
 
 
+def is_limited(arguments):
+    return "x-max-length" in arguments or "x-max-length-bytes" in arguments
+
+
 def refuses_when_full(arguments):
-    is_limited = "x-max-length" in arguments or "x-max-length-bytes" in arguments
-    return is_limited and arguments.get("x-overflow", "").startswith("reject-publish")
+    return is_limited(arguments) and arguments.get("x-overflow", "").startswith("reject-publish")
 
 
 def arguments_of(fields, channel, player):
@@ -114,6 +117,22 @@ def commit_is_one_change(method, fields, channel, player):
 
 
 @rule
+def commit_keeps_order_of_rejects(method, fields, channel, player):
+    """RabbitMQ dead-letters the messages that a commit rejects in the order of their tags, Warren in the client's order."""
+    tags = [held.tag for held in channel.uncommitted]
+    return method == "tx.commit" and tags != sorted(tags) and channel.uncommitted_methods & {"basic.nack", "basic.reject"}
+
+
+@rule
+def dead_letter_comes_back_at_once(method, fields, channel, player):
+    """A dead letter that goes back to its own queue is there before the next delivery in Warren, and after it in
+    RabbitMQ. With priorities it may overtake."""
+    arguments = fields.get("arguments", {})
+    return method == "queue.declare" and {"x-max-priority", "x-dead-letter-exchange"} <= set(arguments) and (
+        arguments.get("x-dead-letter-routing-key", fields.get("queue")) == fields.get("queue"))
+
+
+@rule
 def global_prefetch_counts_deliveries(method, fields, channel, player):
     """A new global prefetch of RabbitMQ counts the messages held from basic.get, and overlooks the deliveries that an
     open transaction has settled. Warren always counts the unacknowledged deliveries to consumers."""
@@ -164,7 +183,21 @@ def priority_queue_expires_at_once(method, fields, channel, player):
 def burst_expires_together(method, fields, channel, player):
     """Messages with no time to live that come in one write expire after it. Until then they count for Warren's limit."""
     is_burst = fields.get("expiration") == "0" and len(fields.get("bodies", [])) > 1
-    return is_burst and any(refuses_when_full(queue.arguments) for queue in player.queues.values())
+    return is_burst and any(is_limited(queue.arguments) for queue in player.queues.values())
+
+
+@rule
+def expired_and_surplus(method, fields, channel, player):
+    """A message with no time to live in a queue without room dies of either. RabbitMQ always names the length."""
+    arguments = fields.get("arguments", {})
+    return arguments.get("x-message-ttl") == 0 and is_limited(arguments) and "x-dead-letter-exchange" in arguments
+
+
+@rule
+def lazy_queue_keeps_expiration(method, fields, channel, player):
+    """The dead letters of RabbitMQ's lazy queues lack `original-expiration`; see `findings`."""
+    arguments = fields.get("arguments", {})
+    return arguments.get("x-queue-mode") == "lazy" and "x-dead-letter-exchange" in arguments
 
 
 @rule
@@ -193,6 +226,14 @@ def quorum_queue_drops_oldest_first(method, fields, channel, player):
     """When one message pushes several out of a quorum queue, RabbitMQ dead-letters them in reverse order."""
     arguments = fields.get("arguments", {})
     return is_quorum(arguments) and {"x-max-length-bytes", "x-dead-letter-exchange"} <= set(arguments)
+
+
+@rule
+def quorum_queue_takes_several_back(method, fields, channel, player):
+    """When several messages come back to a quorum queue with a length limit, the two drop different ones."""
+    queues = [player.queues[held.queue].arguments for held in channel.held if held.queue in player.queues]
+    is_limited_quorum = sum(is_quorum(arguments) and is_limited(arguments) for arguments in queues) > 1
+    return is_limited_quorum and (method == "basic.recover" or method == "basic.nack" and fields.get("multiple"))
 
 
 @rule

@@ -298,7 +298,10 @@ class Player:
             if fields.get("reply_to", "").startswith(REPLY_QUEUE + "."):
                 self.reply_address = fields["reply_to"]
         if number != 0:
-            self.receive_on(self.channels[f"{letter}{number}"], name, method, fields)
+            if channel := self.channels.get(f"{letter}{number}"):
+                self.receive_on(channel, name, method, fields)
+            else:
+                self.write_down((f"{letter}{number}", "closed"), f"after its close: {name}", fields)
             return
         self.write_down((letter,), name, fields)
         if name == "connection.close":
