@@ -201,6 +201,14 @@ def lazy_queue_keeps_expiration(method, fields, channel, player):
 
 
 @rule
+def successor_begins_at_once(method, fields, channel, player):
+    """The two classic queues let the next single active consumer begin at different moments."""
+    consumer = channel.consumers.get(fields.get("consumer_tag")) if method == "basic.cancel" else None
+    queue = consumer and player.queues.get(consumer["queue"])
+    return queue and queue.arguments.get("x-single-active-consumer") and not is_quorum(queue.arguments)
+
+
+@rule
 def consumers_give_back_one_by_one(method, fields, channel, player):
     """RabbitMQ takes back the messages of a channel's consumers one consumer after the other. Warren takes them back in
     the queue's order. Quorum queues differ also when the channel closes, which any step may cause."""
