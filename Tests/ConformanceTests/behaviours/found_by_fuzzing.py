@@ -200,3 +200,14 @@ def earlier_requeue_drops_no_new_message(bench):
         step("A1", "channel.close"),
         step("A2", "basic.consume", queue="q1", consumer_tag="c2"),
         step("B1", "basic.publish", routing_key="q1", bodies=["m2"]))
+
+
+@behaviour_in_own_vhost
+def burst_beyond_limit_reaches_consumer(bench):
+    """a consumer gets all messages of one write, though they have no time to live and exceed the queue's limit"""
+    arguments = {"x-max-length": 2, "x-overflow": "reject-publish", "x-message-ttl": 0}
+    return answers(
+        bench,
+        step("A1", "queue.declare", queue="q1", arguments=arguments),
+        step("A1", "basic.consume", queue="q1", consumer_tag="c1"),
+        step("B1", "basic.publish", routing_key="q1", bodies=["m1", "m2", "m3", "m4", "m5"]))

@@ -294,6 +294,8 @@ final class ClassicQueue {
         guard isScheduled else { return }
         let share = min(budget, Limits.deliveriesPerTurn)
         budget -= share - deliver(budget: share)
+        // The queue stays scheduled, so `append` would not note that the next message finds it empty.
+        if readyCount == 0, rotation.activeCount > 0 { arrivalForConsumer = node.now }
     }
 
     private func deliverRun(to consumer: Consumer, limit: Int) -> Int {

@@ -100,6 +100,29 @@ def quorum_queue_refuses_late(method, fields, channel, player):
     return method == "queue.declare" and is_quorum(fields.get("arguments", {})) and refuses_when_full(fields["arguments"])
 
 
+@rule
+def refused_message_races_with_the_next(method, fields, channel, player):
+    """The dead letter of a refused message and the next message of the same write reach a third queue in any order."""
+    refuses = any(queue.arguments.get("x-overflow") == "reject-publish-dlx" for queue in player.queues.values())
+    return refuses and len(fields.get("bodies", [])) > 1 and (fields.get("exchange") or fields.get("headers"))
+
+
+@rule
+def message_races_with_its_dead_letter(method, fields, channel, player):
+    """A quorum queue may get the dead letter that another queue makes of a message before the message itself."""
+    queues = [queue.arguments for queue in player.queues.values()]
+    dies_at_once = any(arguments.get("x-max-length") == 0 and "x-dead-letter-exchange" in arguments for arguments in queues)
+    has_several_queues = method == "basic.publish" and (fields.get("exchange") or fields.get("headers"))
+    return has_several_queues and dies_at_once and any(map(is_quorum, queues))
+
+
+@rule
+def automatic_acks_race_with_limit(method, fields, channel, player):
+    """RabbitMQ's quorum queues apply the prefetch to automatic acks too, so their limit may drop what waits meanwhile."""
+    arguments = arguments_of(fields, channel, player) if method == "basic.consume" else {}
+    return fields.get("no_ack") and channel.prefetch and is_quorum(arguments) and is_limited(arguments)
+
+
 # Where Warren differs on purpose
 
 @rule
