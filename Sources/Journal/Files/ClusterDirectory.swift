@@ -64,7 +64,11 @@ public final class ClusterDirectory: Sendable {
         }
     }
 
-    deinit { SystemCall.close(lock) }
+    deinit {
+        // See `DataDirectory`.
+        flock(lock, LOCK_UN)
+        SystemCall.close(lock)
+    }
 
     /// Notes that all nodes have a journal, if they do: one that is missing later has been lost. To be called once all
     /// nodes serve. Throws the system's error.

@@ -50,7 +50,11 @@ public final class DataDirectory: Sendable {
         }
     }
 
-    deinit { close(lock) }
+    deinit {
+        // Closing alone leaves the lock with a child process that another thread is just starting.
+        release()
+        close(lock)
+    }
 
     /// Unlocks the directory for other processes, even if this object is still in use.
     func release() { flock(lock, LOCK_UN) }
