@@ -25,7 +25,7 @@ struct ManagementAPI: Sendable {
         httpListeners = settings.listeners
     }
 
-    /// The API without the limits of the request's user. A health check must judge the whole broker, whoever asks.
+    /// The API without the limits of the request's user. A health check must also judge queues that the user cannot see.
     var unrestricted: ManagementAPI {
         var api = self
         (api.endpoint, api.account) = (wholeEndpoint, nil)

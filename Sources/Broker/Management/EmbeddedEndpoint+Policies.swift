@@ -44,7 +44,7 @@ extension Policy {
         try self.init(policy)
     }
 
-    /// A policy of the management API, whatever its settings are.
+    /// Converts a policy of the management API. The caller checks its settings.
     init(_ policy: PolicyInfo) throws(EndpointError) {
         let resource = EmbeddedEndpoint.title(policy: policy.name, policy.vhost)
         guard let target = Policy.Target(rawValue: policy.appliesTo) else {

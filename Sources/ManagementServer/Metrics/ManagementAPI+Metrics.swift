@@ -2,7 +2,7 @@ internal import Management
 
 /// `/metrics`: the figures of the answering node for Prometheus (https://www.rabbitmq.com/docs/prometheus).
 extension ManagementAPI {
-    /// One line for each metric, whatever the number of queues and clients.
+    /// One line for each metric, with the sum over all queues or clients.
     func summedMetrics(_ request: APIRequest) async throws -> APIReply {
         try await text(of: Scrape(isSummed: true)).reply
     }
