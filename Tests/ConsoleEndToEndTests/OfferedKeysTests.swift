@@ -47,7 +47,10 @@ struct OfferedKeysTests {
 private struct Walk {
     /// Changes that every broker must offer, unless the test excludes them. Three are left out: the probe needs AMQP (a
     /// terminal test presses its key), a restart needs a node that is down, and a stop needs a running move.
-    static let changes = Set(Action.all.filter { $0.group == .change })
+    /// The changes of panels without a key have tests of their own.
+    static let changes = Set(
+        Panel.all.filter { $0.key != nil }.flatMap { Place.panel($0).actions + Place.detail($0).actions }
+    ).filter { $0.group == .change }
         .subtracting([.probe, .restartNode, .stopMove])
 
     /// Input for the empty fields of forms, by label.

@@ -30,7 +30,7 @@ private func declaredActions() throws -> Int {
 func everyActionIsReachable() throws {
     #expect(Action.all.count == Panel.all.count + (try declaredActions()))
     for action in Action.all {
-        #expect(!action.defaultKeys.isEmpty && !action.places.isEmpty)
+        #expect(!action.places.isEmpty)
         for place in action.places {
             for key in action.defaultKeys { #expect(KeyMap.standard.action(for: key, in: place) == action) }
         }
@@ -82,7 +82,8 @@ func helpAndFooterAreDerived() throws {
         let words = help.map { if case .item(_, let text, _) = $0 { text } else { "" } }.joined(separator: " ")
         let actions = Action.all.filter { $0.places.contains(state.place) }
         for action in actions {
-            let names = action.defaultKeys.map(\.shortName).joined(separator: " ")
+            let keys = action.defaultKeys.map(\.shortName).joined(separator: " ")
+            let names = keys.isEmpty ? ":\(action.name)" : keys
             #expect(
                 help.contains { if case .item(names, _, _) = $0 { true } else { false } }
                     && words.contains(action.description))

@@ -5,37 +5,33 @@ import Testing
 @testable import Console
 @testable import Monitor
 
-/// One check for each action, by its first key in the first place it applies. An action without a check fails.
-private struct ActionCheck {
+/// One check for each action, by its first key or else its command, in the first place it applies. An action without a
+/// check fails.
+struct ActionCheck {
     let action: Action
     var state: ConsoleState
-    let key: Key
+    let keys: [Key]
 
     init(_ action: Action) throws {
         self.action = action
-        key = action.defaultKeys[0]
+        keys = action.defaultKeys.first.map { [$0] } ?? ":\(action.name)".map(Key.character) + [.enter]
         state = try Fixture.console(columns: 120, rows: 40, monitor: Fixture.objects())
-        try go(to: action.places.contains(.panel(.queues)) ? .panel(.queues) : action.places[0])
+        go(to: action.places.contains(.panel(.queues)) ? .panel(.queues) : action.places[0])
     }
 
-    private mutating func go(to place: Place) throws {
-        let panels: [Place: (Key, Bool)] = [
-            .panel(.overview): ("1", false), .panel(.queues): ("2", false), .detail(.queues): ("2", true),
-            .panel(.exchanges): ("3", false),
-            .detail(.exchanges): ("3", true), .panel(.connections): ("4", false), .detail(.connections): ("4", true),
-            .panel(.channels): ("5", false), .detail(.channels): ("5", true), .panel(.nodes): ("6", false),
-            .detail(.nodes): ("6", true),
-            .panel(.failover): ("7", false), .panel(.policies): ("8", false), .detail(.policies): ("8", true),
-        ]
-        let (panel, isOpen) = try #require(panels[place])
-        _ = state.press([panel] + (isOpen ? [.enter] : []))
+    private mutating func go(to place: Place) {
+        switch place {
+        case .panel(let panel): _ = state.show(panel)
+        case .detail(let panel): _ = state.show(panel) + state.press([.enter])
+        }
+        _ = state.update(.tick, at: state.now)
         #expect(state.place == place)
     }
 
     /// Presses the key and returns the effects.
     mutating func press(after keys: [Key] = []) -> [Effect] {
         _ = state.press(keys)
-        return state.press([key])
+        return state.press(self.keys)
     }
 
     mutating func check() throws {
@@ -50,7 +46,7 @@ private struct ActionCheck {
         case .first: checkRow(after: ["G"], is: 0)
         case .columnsLeft, .columnsRight, .allColumns: checkColumns()
         case .open, .back, .nextPane, .previousPane, .lastView, .tree: checkOpening()
-        case .filter, .sortMenu, .command, .help, .actions, .pickVhost: checkDialog()
+        case .filter, .sortMenu, .command, .help, .actions, .panels, .pickVhost: checkDialog()
         case .problemsOnly:
             _ = press()
             #expect(state.queues.rows.count < Fixture.names.count && state.queues.rows.allSatisfy(\.isProblem))
@@ -136,7 +132,7 @@ private struct ActionCheck {
         let isOpen =
             switch (action, state.dialog) {
             case (.filter, .filter?), (.sortMenu, .sort?), (.command, .command?), (.help, .help?),
-                (.actions, .actions?), (.pickVhost, .vhosts?):
+                (.actions, .actions?), (.panels, .actions?), (.pickVhost, .vhosts?):
                 true
             default: false
             }
@@ -153,7 +149,7 @@ private struct ActionCheck {
     }
 
     private mutating func checkForm() {
-        #expect(press().isEmpty)
+        #expect(!press().contains { if case .perform = $0 { true } else { false } })
         guard case .form(let form)? = state.dialog else {
             Issue.record("no form for \(action)")
             return

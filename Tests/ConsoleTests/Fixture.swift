@@ -142,6 +142,13 @@ extension ConsoleState {
         return effects
     }
 
+    /// Types a text, one key after the other.
+    @discardableResult
+    mutating func enter(text: String) -> [Effect] { press(text.map(Key.character)) }
+
+    /// The open form.
+    var form: Form? { if case .form(let form)? = dialog { form } else { nil } }
+
     /// The lines of the screen.
     var lines: [String] {
         let frame = render()

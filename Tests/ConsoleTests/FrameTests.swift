@@ -13,7 +13,7 @@ func listAt80() throws {
     #expect(
         state.render().text == """
              http://mq.example:15672  vhost:all  nodes 3/3     no alarms  age 1.2s  LIVE 5s
-             1 Over  2[Queues] 3 Exch  4 Conn  5 Chan  6 Nodes  7 Failover  8 Pol  9 Cons
+             1 Over 2[Queues] 3 Exch 4 Conn 5 Chan 6 Nodes 7 Failover 8 Pol 9 Cons o More
             ────────────────────────────────────────────────────────────────────────────────
              9 queues                                              ready 31.2k  unacked 212
              NAME                  T ST   READY▼    UNACK   IN/s  DLV/s  ACK/s  CONS 60s
@@ -46,7 +46,7 @@ func listAt40() throws {
     #expect(
         state.render().text == """
              http…672  no alarms  age 0.0s  LIVE 5s
-             1 Over  2[Queues] 3 Exch  4 Conn
+             1 Over 2[Queues] 3 Exch 4 Conn o More
              NAME         ST   READY▼    UNACK  CONS
             >invoices     run   28.4k       50     1
              orders.eu    run    1900       96     3
@@ -251,7 +251,9 @@ func absentCounters() throws {
 func tabsFit(panel: Panel) throws {
     for columns in [40, 41, 55, 79, 80] {
         let tabs = try Fixture.console(columns: columns, rows: 10, panel: panel).lines[1]
-        #expect(tabs.contains("\(panel.key.name)[\(panel.tab)]"), "\(columns) columns: \(tabs)")
-        if columns == 80 { #expect(Panel.all.allSatisfy { tabs.contains($0.tab) }) }
+        #expect(tabs.contains("\(panel.key?.name ?? "o")[\(panel.tab)]"), "\(columns) columns: \(tabs)")
+        if columns == 80, panel.key != nil {
+            #expect(Panel.all.allSatisfy { $0.key == nil || tabs.contains($0.tab) } && tabs.hasSuffix("o More"))
+        }
     }
 }

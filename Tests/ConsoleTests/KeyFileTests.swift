@@ -95,9 +95,9 @@ func keyFilePlaces() throws {
 @Test("dispatch, footer, help, tabs and mouse follow the keys that are bound")
 func reboundConsole() throws {
     let map = try KeyFile.parse(
-        "purge: X\nhelp: F2\noverview: F3\nup: W\ndown: e\nopen: o\nproblems: []\n", file: "keys.yaml")
+        "purge: X\nhelp: F2\noverview: F3\nup: W\ndown: e\nopen: O\nproblems: []\n", file: "keys.yaml")
     var state = try Fixture.console(columns: 90, keys: map)
-    #expect(state.lines[1].hasPrefix(" F3 Over  2[Queues]") && state.lines[1].hasSuffix("F2 help"))
+    #expect(state.lines[1].hasPrefix(" F3 Over 2[Queues]") && state.lines[1].hasSuffix("F2 help"))
     #expect(state.lines[23].contains("X purge") && state.lines[23].contains("F2 help"))
     _ = state.press(["e", "e", "W"])
     #expect(state.queues.selection?.name == "orders.eu")
@@ -105,7 +105,7 @@ func reboundConsole() throws {
     #expect(state.dialog == nil)
     _ = state.update(.mouse(MouseEvent(column: 5, row: 7, button: .wheelDown)), at: state.now)
     #expect(state.queues.selection?.name == "orders.us")
-    for column in [2, 8] {
+    for column in [1, 7] {
         var clicked = state
         _ = clicked.update(.mouse(MouseEvent(column: column, row: 1, button: .left)), at: state.now)
         #expect(clicked.panel == .overview)

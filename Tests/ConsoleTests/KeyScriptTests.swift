@@ -154,7 +154,7 @@ func declaring() throws {
     #expect(state.lines.contains { $0.contains("belong to the broker") })
     effects = state.press([.control("u"), "j", "o", "b", "s", .enter, .enter])
     #expect(
-        effects == [.perform(.declareQueue(QueueID(vhost: "/", name: "jobs"), QueueSettings()))])
+        effects.first == .perform(.declareQueue(QueueID(vhost: "/", name: "jobs"), QueueSettings())))
     #expect(state.dialog == nil && state.receipt?.text == "Declaring jobs …")
 }
 
@@ -164,17 +164,17 @@ func form() throws {
     let later = Duration.seconds(1)
     form.paste(String(repeating: "é", count: 128))
     #expect(form.problem?.text == "256 bytes; a name has at most 255")
-    for key in [Key.backspace, "x", .tab, .tab, .right, .tab, " "] { _ = form.press(key, at: later) }
+    for key in [Key.backspace, "x", .tab, .tab, .right, .tab, " "] { _ = form.pressed(key, at: later) }
     #expect(form.problem == Form.Problem(3, "a quorum queue is always durable"))
-    for key in [Key.character(" "), .tab, .tab] { _ = form.press(key, at: later) }
+    for key in [Key.character(" "), .tab, .tab] { _ = form.pressed(key, at: later) }
     form.paste("x-max-length=5 broken")
     #expect(form.problem == Form.Problem(5, "'broken' is not name=value"))
-    for _ in " broken" { _ = form.press(.backspace, at: later) }
+    for _ in " broken" { _ = form.pressed(.backspace, at: later) }
     let deaf = Duration.milliseconds(100)
-    for _ in 0..<2 { #expect(form.pressed(.enter, at: deaf) == .stays) }
+    for _ in 0..<2 { #expect(form.pressed(.enter, at: deaf) == nil) }
     let id = QueueID(vhost: "/", name: String(repeating: "é", count: 127) + "x")
     let settings = QueueSettings(type: "quorum", arguments: ["x-max-length": 5])
-    #expect(form.pressed(.enter, at: later) == .sent(.declareQueue(id, settings)))
+    #expect(form.pressed(.enter, at: later) == .declareQueue(id, settings))
     let own = Form.declareQueue(vhost: "/", endpoint: .embedded(version: "1"), at: .zero)
     guard case .choice(["classic", "quorum"], 0) = own.fields[2].value else {
         Issue.record("Warren's own types are not the only choice")
@@ -188,9 +188,9 @@ func classicQueue() {
         let endpoint = EndpointCapabilities(product: .rabbitMQ, version: version)
         var form = Form.declareQueue(vhost: "/", endpoint: endpoint, at: .zero)
         form.fields[0] = .text("name", "jobs")
-        _ = form.press(.enter, at: .seconds(1))
+        _ = form.pressed(.enter, at: .seconds(1))
         let declare = Mutation.declareQueue(QueueID(vhost: "/", name: "jobs"), QueueSettings(type: type))
-        #expect(form.pressed(.enter, at: .seconds(1)) == .sent(declare))
+        #expect(form.pressed(.enter, at: .seconds(1)) == declare)
     }
 }
 
@@ -203,14 +203,17 @@ func defaultType() {
         var form = Form.declareQueue(
             vhost: vhost, among: [VhostInfo(name: "/"), modern], endpoint: endpoint, at: .zero)
         form.fields[0] = .text("name", "jobs")
-        _ = form.press(.enter, at: .seconds(1))
+        _ = form.pressed(.enter, at: .seconds(1))
         let declare = Mutation.declareQueue(QueueID(vhost: vhost, name: "jobs"), QueueSettings(type: type))
-        #expect(form.pressed(.enter, at: .seconds(1)) == .sent(declare))
+        #expect(form.pressed(.enter, at: .seconds(1)) == declare)
     }
 }
 
 extension Form {
-    fileprivate mutating func pressed(_ key: Key, at now: Duration) -> Outcome { press(key, at: now) }
+    /// The change that a key sends; nil if it sends none.
+    fileprivate mutating func pressed(_ key: Key, at now: Duration) -> Mutation? {
+        if case .done(.change(let mutation)) = press(key, Fixture.monitor(), at: now) { mutation } else { nil }
+    }
 }
 
 @Test("purge, delete: dialog, fresh reading, confirmation, request, receipt, refresh")

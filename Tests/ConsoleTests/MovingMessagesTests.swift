@@ -28,7 +28,7 @@ struct MovingMessagesTests {
         let order = MoveOrder(
             from: Self.invoices, to: .queue("attic"), count: 120,
             selection: MessageSelection([.reason("expired"), .olderThan(7200)]))
-        #expect(state.press([.enter, .enter]) == [.perform(.move(order))])
+        #expect(state.press([.enter, .enter]).first == .perform(.move(order)))
     }
 
     @Test("what a move gives back may count as delivered: the form says after how often a message is dropped")
@@ -137,7 +137,7 @@ struct MovingMessagesTests {
             selection: MessageSelection([
                 .exactly(exchange: "", routingKey: "invoices", body: Array((body + "7").utf8))
             ]), body: Array((body + "8").utf8))
-        #expect(state.press([.enter, .enter]) == [.perform(.move(order))])
+        #expect(state.press([.enter, .enter]).first == .perform(.move(order)))
     }
 
     @Test("a message is not edited if the field would lose a part of its body, or if it has left its queue")

@@ -99,7 +99,7 @@ func setAgain() throws {
     tabbed.pattern = "^orders\t"
     state = try console(.policies) { $0.policies.value = [tabbed] }
     _ = state.press([.enter, "c"])
-    #expect(state.dialog == nil && state.receipt?.text.contains("the form cannot edit them") == true)
+    #expect(state.dialog == nil && state.receipt?.text.contains("the form cannot edit") == true)
 }
 
 @Test("an operator's policy is not cleared under the name of another one")

@@ -90,7 +90,7 @@ extension Action {
     /// The action that opens a panel.
     static func show(_ panel: Panel) -> Action {
         Action(
-            name: panel.name, defaultKeys: [panel.key], label: panel.name, description: panel.summary,
+            name: panel.name, defaultKeys: panel.key.map { [$0] } ?? [], label: panel.name, description: panel.summary,
             scope: .everywhere, group: .view, needs: panel.needs, footerRank: 9,
             naming: panel.listing == nil ? .none : .object(of: panel),
             run: { state in

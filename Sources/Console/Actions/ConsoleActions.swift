@@ -5,7 +5,8 @@ import Terminal
 extension Action {
     /// These come last in the help.
     static let console: [Action] = [
-        .stopMove, .pause, .past, .future, .copy, .export, .refresh, .interval, .actions, .command, .nextTheme, .redraw,
+        .stopMove, .pause, .past, .future, .copy, .export, .refresh, .interval, .panels, .actions, .command, .nextTheme,
+        .redraw,
         .suspend, .help, .quit,
     ]
 
@@ -65,6 +66,15 @@ extension Action {
         description: "how often to refresh: 1, 2, 5, 10, 30 s", scope: .everywhere,
         group: .console,
         run: { [$0.nextInterval()] })
+
+    static let panels = Action(
+        name: "more", defaultKeys: ["o"], label: "more",
+        description: "open another panel: users, vhosts, shovels …", scope: .everywhere,
+        group: .view,
+        run: { state in
+            state.dialog = .actions(.panels(state))
+            return []
+        })
 
     static let actions = Action(
         name: "actions", defaultKeys: ["a", .function(9)], label: "actions",

@@ -38,6 +38,8 @@ public struct ConsoleState: Sendable {
     /// What is polled for the open dialog.
     var dialogResources: Set<Resource.Kind> = []
     var dialog: Dialog?
+    /// The last form whose change was not accepted yet.
+    var sentForm: SentForm?
     /// When ctrl-c was pressed; nil if another key followed.
     var interruptedAt: Duration?
     var receipt: Receipt? { didSet { receiptAt = now } }

@@ -38,6 +38,7 @@ enum Dialog: Sendable {
         switch self {
         case .fault: FaultMenu.resources
         case .confirm(let confirmation): confirmation.mutation.resources
+        case .form(let form): form.resources
         default: []
         }
     }

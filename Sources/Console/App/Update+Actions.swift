@@ -27,12 +27,6 @@ extension ConsoleState {
         return body(&self, object)
     }
 
-    /// Opens a form.
-    mutating func open(_ form: Form) -> [Effect] {
-        dialog = .form(form)
-        return []
-    }
-
     mutating func show(_ panel: Panel) -> [Effect] {
         if panel != self.panel { lastPanel = self.panel }
         let before = wantedQueues

@@ -5,6 +5,7 @@ extension ConsoleState {
     /// Handles a key: in the open dialog, else by its action.
     mutating func press(_ key: Key) -> [Effect] {
         if isSecondInterrupt(key) { return [.quit] }
+        sentForm?.isAwaited = false
         let action = settings.keys.action(for: key, in: place)
         guard !isTooSmall else {
             // The screen shows no panel, so only quit, suspend and redraw work.
@@ -94,17 +95,6 @@ extension ConsoleState {
         }
         receipt = .pending(mutation)
         return mutation.willStart(&self) + [.perform(mutation)]
-    }
-
-    /// Handles a key in a form.
-    private mutating func press(_ key: Key, in form: Form) -> [Effect] {
-        var form = form
-        switch form.press(key, at: now) {
-        case .stays: dialog = .form(form)
-        case .cancelled: closeDialog()
-        case .sent(let mutation): return send(mutation)
-        }
-        return []
     }
 
     private mutating func press(_ key: Key, in menu: SortMenu) -> [Effect] {

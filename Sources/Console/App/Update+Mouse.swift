@@ -16,9 +16,8 @@ extension ConsoleState {
 
     private mutating func click(column: Int, row: Int) -> [Effect] {
         if row == ChromeLayout(size).tabs {
-            guard let panel = Chrome.tab(at: column, of: self) else { return [] }
-            for shown in Panel.all { self[shown].opened = nil }
-            return show(panel)
+            let tab = Tab.all(self, width: size.columns).first { $0.columns.contains(column) }
+            return tab.map { perform($0.action) } ?? []
         }
         guard place.isList else { return [] }
         let layout = ListLayout(size)

@@ -42,39 +42,15 @@ enum Chrome {
     }
 
     private static func drawTabs(_ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
-        let tabs = tabs(state, width: canvas.size.columns)
-        for (panel, columns) in tabs {
-            let isOpen = panel == state.panel
-            let key = canvas.put(state.keyName(of: .show(panel)), .key, column: columns.lowerBound, row: row)
-            let title = isOpen ? "[\(panel.tab)]" : " \(panel.tab) "
-            canvas.put(title, isOpen ? .title : .dim, column: columns.lowerBound + key, row: row)
+        let tabs = Tab.all(state, width: canvas.size.columns)
+        for tab in tabs {
+            let key = canvas.put(tab.key, .key, column: tab.column, row: row)
+            canvas.put(tab.title, tab.isOpen ? .title : .dim, column: tab.column + key, row: row)
         }
         let hint = state.keyName(of: .help) + " help"
         if !state.isSnapshot, (tabs.last?.columns.upperBound ?? 0) + TextWidth.of(hint) + 2 < canvas.size.columns {
             canvas.put(hint, .dim, endingAt: canvas.size.columns - 1, row: row)
         }
-    }
-
-    /// The tabs that fit, with their columns. The last tabs are left out first, but never that of the open panel.
-    private static func tabs(_ state: ConsoleState, width: Int) -> [(panel: Panel, columns: Range<Int>)] {
-        // A tab is its key, and its title between brackets or blanks. One blank comes before each tab.
-        func size(_ panel: Panel) -> Int { TextWidth.of(state.keyName(of: .show(panel))) + TextWidth.of(panel.tab) + 2 }
-        var panels = Panel.all
-        while panels.reduce(0, { $0 + 1 + size($1) }) > width, let last = panels.lastIndex(where: { $0 != state.panel })
-        {
-            panels.remove(at: last)
-        }
-        var end = 0
-        return panels.map { panel in
-            let start = end + 1
-            end = start + size(panel)
-            return (panel, start..<end)
-        }
-    }
-
-    /// The tab at a column of the tab line.
-    static func tab(at column: Int, of state: ConsoleState) -> Panel? {
-        tabs(state, width: state.size.columns).first { $0.columns.contains(column) }?.panel
     }
 
     /// Draws the receipt, or else the line of the tour. Returns the row where it begins.

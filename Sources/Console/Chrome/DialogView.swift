@@ -7,7 +7,8 @@ enum DialogView {
     /// A line of a dialog.
     enum Line {
         case text(String, ThemeRole)
-        case field(String, TextField, isFocused: Bool)
+        /// A label, which is padded to ``labelWidth`` or more, and a field of some width.
+        case field(String, TextField, isFocused: Bool, width: Int = 36)
         case choice(String, String, isFocused: Bool, isGrey: Bool = false)
         /// A further line of a choice that is too long for one line, indented by some columns.
         case rest(String, indent: Int, isFocused: Bool, isGrey: Bool)
@@ -22,10 +23,10 @@ enum DialogView {
         case .confirm(let confirmation):
             box(title(confirmation.mutation), lines(confirmation, state, width: width(canvas)), &canvas)
         case .sort(let menu): box("Sort by", lines(menu), &canvas)
-        case .form(let form): box(form.title, lines(form, width: width(canvas)), &canvas)
+        case .form(let form): box(form.title, form.lines(state.monitor, width: formWidth(canvas)), &canvas)
         case .bulk(let bulk): box(bulk.title, lines(bulk, at: state.now, width: width(canvas)), &canvas)
         case .messages(let messages): drawMessages(messages, &canvas)
-        case .actions(let menu): box("Actions", lines(menu, state), &canvas)
+        case .actions(let menu): box(menu.title, lines(menu, state), &canvas)
         case .fault(let menu): box(menu.title, menu.lines(state), &canvas)
         case .vhosts(let menu): box("Vhost", lines(menu), &canvas)
         case .leave(let question):
@@ -35,6 +36,9 @@ enum DialogView {
     }
 
     private static func width(_ canvas: Canvas) -> Int { min(64, canvas.size.columns - 6) }
+
+    /// A form grows with the screen, so that long arguments can be read.
+    private static func formWidth(_ canvas: Canvas) -> Int { min(96, max(width(canvas), canvas.size.columns * 3 / 5)) }
 
     // MARK: Contents
 
@@ -87,29 +91,6 @@ enum DialogView {
         }
     }
 
-    private static func lines(_ form: Form, width: Int) -> [Line] {
-        var lines: [Line] = []
-        if let warning = form.warning {
-            lines += TextWidth.wrap(warning, width, limit: 6).map { .text($0, .warning) } + [.empty]
-        }
-        for (place, field) in form.fields.enumerated() {
-            let isFocused = form.focus == place
-            switch field.value {
-            case .text(let text): lines.append(.field(field.label, text, isFocused: isFocused))
-            case .choice: lines.append(.choice(padded(field.label), "‹ \(field.text) ›", isFocused: isFocused))
-            case .flag(let isOn): lines.append(.choice(padded(field.label), check(isOn), isFocused: isFocused))
-            }
-        }
-        let problem = form.problem
-        lines.append(form.wasTried ? problem.map { .text("! " + $0.text, .critical) } ?? .empty : .empty)
-        lines.append(
-            .buttons([
-                ("Cancel", isFocused: form.focus == form.cancel, isEnabled: true),
-                (form.verb, isFocused: form.focus == form.submit, isEnabled: problem == nil),
-            ]))
-        return lines
-    }
-
     private static func lines(_ bulk: BulkDialog, at now: Duration, width: Int) -> [Line] {
         var lines: [Line] = bulk.sentences(at: now).flatMap { TextWidth.wrap($0, width, limit: 3) }
             .map { .text($0, .text) }
@@ -127,8 +108,6 @@ enum DialogView {
             ]))
         return lines
     }
-
-    private static func padded(_ label: String) -> String { TextWidth.padRight(label, labelWidth) }
 
     /// The room inside a dialog that takes the whole screen.
     static func pageSize(_ size: Size) -> Size { Size(columns: max(1, size.columns - 8), rows: max(1, size.rows - 4)) }
@@ -151,12 +130,14 @@ enum DialogView {
     }
 
     private static func lines(_ menu: ActionMenu, _ state: ConsoleState) -> [Line] {
-        menu.actions.enumerated().map { place, action in
-            let key = TextWidth.padRight(state.settings.keys.keys(of: action).first?.shortName ?? ":", 6)
+        let keys = menu.actions.map(state.keyName)
+        let width = keys.map(TextWidth.of).max() ?? 0
+        return menu.actions.enumerated().map { place, action in
             let reason = state.refusal(of: action)
             return .choice(
-                key, reason.map { "\(action.label): \($0)" } ?? action.description, isFocused: place == menu.cursor,
-                isGrey: reason != nil)
+                TextWidth.padRight(keys[place], width + 1),
+                reason.map { "\(action.label): \($0)" } ?? action.description,
+                isFocused: place == menu.cursor, isGrey: reason != nil)
         }
     }
 
@@ -180,7 +161,7 @@ enum DialogView {
         return lines
     }
 
-    private static func check(_ isOn: Bool) -> String { isOn ? "[x]" : "[ ]" }
+    static func check(_ isOn: Bool) -> String { isOn ? "[x]" : "[ ]" }
 
     // MARK: Drawing
 
@@ -246,7 +227,7 @@ enum DialogView {
 
     /// A part of the lines that contains the focused one.
     private static func around(_ lines: [Line], rows: Int) -> [Line] {
-        let focus = lines.firstIndex { if case .field(_, _, isFocused: true) = $0 { true } else { false } }
+        let focus = lines.firstIndex { if case .field(_, _, isFocused: true, _) = $0 { true } else { false } }
         let first = focus.map { max(0, min($0 - rows / 2, lines.count - rows)) } ?? lines.count - rows
         return Array(lines.dropFirst(first).prefix(rows))
     }
@@ -261,12 +242,12 @@ enum DialogView {
         return lines.filter { if case .empty = $0 { lines.count <= rows } else { true } }
     }
 
-    private static let labelWidth = 12
+    static let labelWidth = 12
 
     private static func width(_ line: Line) -> Int {
         switch line {
         case .text(let text, _): TextWidth.of(text)
-        case .field: 48
+        case .field(let label, _, _, let width): max(labelWidth, TextWidth.of(label)) + width
         case .choice(let label, let value, _, _): TextWidth.of(label) + 2 + TextWidth.of(value)
         case .rest(let text, let indent, _, _): indent + TextWidth.of(text)
         case .buttons(let buttons): buttons.reduce(0) { $0 + TextWidth.of($1.0) + 6 }
@@ -279,7 +260,8 @@ enum DialogView {
         switch line {
         case .text(let text, let role):
             canvas.put(TextWidth.cutEnd(text, area.columns), role, column: area.column, row: row, on: .dialog)
-        case .field(let label, let field, let isFocused):
+        case .field(let label, let field, let isFocused, _):
+            let labelWidth = max(labelWidth, TextWidth.of(label))
             canvas.put(isFocused ? ">" : " ", .key, column: area.column - 1, row: row, on: .dialog)
             canvas.put(label, isFocused ? .key : .dialog, column: area.column, row: row, on: .dialog)
             Fields.draw(

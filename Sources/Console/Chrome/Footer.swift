@@ -47,7 +47,13 @@ extension Dialog {
         case .help: return items([("esc", "close"), ("↑↓", "scroll")])
         case .confirm: return items([("esc", "cancel"), ("tab", "next"), ("enter", "choose")])
         case .sort: return items([("↑↓", "choose"), ("enter", "sort by it"), ("esc", "cancel")])
-        case .form: return items([("esc", "cancel"), ("tab", "next"), ("space", "change"), ("enter", "done")])
+        case .form(let form):
+            let edit: [(String, String)] =
+                switch form.focused?.value {
+                case .choice, .flag: [("space", "change")]
+                default: form.focused?.names == nil ? [] : [("→", "complete")]
+                }
+            return items([("esc", "cancel"), ("tab", "next"), ("enter", "done")] + edit)
         case .bulk: return items([("esc", "cancel"), ("tab", "next"), ("enter", "choose")])
         case .messages: return items([("esc", "close"), ("↑↓", "scroll"), ("e", "edit and publish again")])
         case .fault: return items([("↑↓", "choose"), ("←→", "node"), ("enter", "run"), ("esc", "cancel")])

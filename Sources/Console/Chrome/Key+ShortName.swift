@@ -17,6 +17,6 @@ extension Key {
 extension ConsoleState {
     /// The shortest name of an action's first key; empty if it has none.
     func keyName(of action: Action) -> String {
-        settings.keys.keys(of: action).first?.shortName ?? ""
+        settings.keys.keys(of: action).first?.shortName ?? ":\(action.name)"
     }
 }

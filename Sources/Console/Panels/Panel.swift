@@ -15,8 +15,8 @@ public final class Panel: Sendable {
     public let name: String
     /// Its name on the tab.
     let tab: String
-    /// The key that opens it.
-    let key: Key
+    /// The key that opens it. Without one it has no tab of its own, and is opened from the menu of panels.
+    let key: Key?
     /// What it shows, for the help.
     let summary: String
     /// What the endpoint must support to open it.
@@ -85,7 +85,7 @@ public final class Panel: Sendable {
     enum Hidden { case nothing, otherUsers, otherVhosts }
 
     init(
-        _ name: String, tab: String, key: Key, summary: String, needs: [Need] = [],
+        _ name: String, tab: String, key: Key? = nil, summary: String, needs: [Need] = [],
         resources: Set<Resource.Kind> = [], hides: Hidden = .nothing, isPerVhost: Bool = true, vhostPanel: Panel? = nil,
         freshness: (@Sendable (ConsoleState) -> Freshness)? = nil,
         refusal: (@Sendable (MonitorState) -> EndpointError?)? = nil,

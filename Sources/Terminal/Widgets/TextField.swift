@@ -16,6 +16,13 @@ public struct TextField: Hashable, Sendable {
         insert(text)
     }
 
+    /// The same field with a star for each character, to show a password.
+    public var masked: TextField {
+        var field = self
+        field.characters = characters.map { _ in "*" }
+        return field
+    }
+
     /// Inserts typed or pasted text at the cursor. Control characters are left out, also newlines, so that pasted text
     /// never submits anything.
     public mutating func insert(_ text: String) {

@@ -95,7 +95,10 @@ extension Form {
     static func bind(from source: ObjectID, at now: Duration) -> Form {
         Form(
             "Bind to \(source.name)", verb: "Bind",
-            fields: [.text("queue"), .choice("kind", ["queue", "exchange"]), .text("key"), .text("arguments")], at: now
+            fields: [
+                .text("queue").completing(.destinations(in: source.vhost, exchangesIf: 1, is: "exchange")),
+                .choice("kind", ["queue", "exchange"]), .text("key"), .arguments("arguments", known: .bindingArguments),
+            ], at: now
         ) { fields throws(Problem) in
             if fields[0].text.isEmpty { throw Problem(0, "enter the destination queue or exchange") }
             try check(key: fields[2].text, field: 2)
@@ -103,21 +106,25 @@ extension Form {
                 BindingInfo(
                     vhost: source.vhost, source: source.name, destination: fields[0].text,
                     destinationType: fields[1].text == "queue" ? .queue : .exchange, routingKey: fields[2].text,
-                    arguments: try arguments(fields[3].text, field: 3)))
+                    arguments: try arguments(fields[3].text, field: 3, known: .bindingArguments)))
         }
     }
 
     /// Binds a given queue to an exchange.
     static func bind(to queue: QueueID, at now: Duration) -> Form {
         Form(
-            "Bind \(queue.name)", verb: "Bind", fields: [.text("exchange"), .text("key"), .text("arguments")], at: now
+            "Bind \(queue.name)", verb: "Bind",
+            fields: [
+                .text("exchange").completing(.exchanges(in: queue.vhost)), .text("key"),
+                .arguments("arguments", known: .bindingArguments),
+            ], at: now
         ) { fields throws(Problem) in
             if fields[0].text.isEmpty { throw Problem(0, "enter the source exchange") }
             try check(key: fields[1].text, field: 1)
             return .bind(
                 BindingInfo(
                     vhost: queue.vhost, source: fields[0].text, destination: queue.name, routingKey: fields[1].text,
-                    arguments: try arguments(fields[2].text, field: 2)))
+                    arguments: try arguments(fields[2].text, field: 2, known: .bindingArguments)))
         }
     }
 }

@@ -133,14 +133,15 @@ extension Form {
         Form(
             "Declare an exchange", verb: "Declare",
             fields: [
-                .text("name"), .text("vhost", vhost), .choice("type", ["direct", "fanout", "topic", "headers"]),
+                .text("name"), .vhost(vhost), .choice("type", ["direct", "fanout", "topic", "headers"]),
                 .flag("durable", true), .flag("auto-delete", false), .flag("internal", false),
-                .text("alternate"), .text("arguments"),
+                .text("alternate").completing(.exchanges()).hint("the exchange that gets what this one cannot route"),
+                .arguments("arguments", known: .exchangeArguments),
             ], at: now
         ) { fields throws(Problem) in
             try check(name: fields[0].text, field: 0, what: "an exchange")
             if fields[1].text.isEmpty { throw Problem(1, "a vhost is needed; the default one is \"/\"") }
-            var arguments = try arguments(fields[7].text, field: 7)
+            var arguments = try arguments(fields[7].text, field: 7, known: .exchangeArguments)
             if !fields[6].text.isEmpty { arguments["alternate-exchange"] = .string(fields[6].text) }
             return .declareExchange(
                 ObjectID(vhost: fields[1].text, name: fields[0].text),
@@ -155,8 +156,9 @@ extension Form {
         Form(
             "Publish to \(exchange.name.isEmpty ? "the default exchange" : exchange.name)", verb: "Publish",
             fields: [
-                .text("key", key), .text("body"), .flag("persistent", true), .text("type", "text/plain"),
-                .text("headers"),
+                exchange.name.isEmpty ? .text("key", key).completing(.queues(in: exchange.vhost)) : .text("key", key),
+                .text("body"), .flag("persistent", true), .text("type", "text/plain"),
+                .text("headers").hint("name=value pairs with spaces between them"),
             ], at: now
         ) { fields throws(Problem) in
             try check(key: fields[0].text, field: 0)

@@ -34,7 +34,7 @@ extension Need {
 
     fileprivate static let editablePolicy = Need { state in
         guard let policy = state.openPolicy, !policy.canBeTyped else { return nil }
-        return "\(policy.name) contains lists, spaces or control characters; the form cannot edit them"
+        return "\(policy.name) contains control characters or values that the form cannot edit"
     }
 }
 
@@ -89,10 +89,11 @@ extension Form {
             known.map { "Set policy \($0.name)" } ?? "Set a policy", verb: "Set",
             warning: "It applies at once to all matching names, unless a policy of higher priority matches too.",
             fields: [
-                .text("name", known?.name ?? ""), .text("vhost", vhost),
+                .text("name", known?.name ?? ""), .vhost(vhost),
                 .text("pattern", known?.pattern ?? "^"),
                 .choice("applies to", targets + others, known?.appliesTo),
-                .text("priority", "\(known?.priority ?? 0)"), .text("definition", known?.settings ?? ""),
+                .text("priority", "\(known?.priority ?? 0)"),
+                .arguments("definition", known?.definition ?? [:], known: .policyKeys),
             ], at: now
         ) { fields throws(Problem) in
             if fields[0].text.isEmpty { throw Problem(0, "a policy needs a name") }
@@ -107,7 +108,7 @@ extension Form {
             guard let priority = Int(fields[4].text) else {
                 throw Problem(4, "enter a whole number; the highest priority applies")
             }
-            let definition = try arguments(fields[5].text, field: 5)
+            let definition = try arguments(fields[5].text, field: 5, known: .policyKeys)
             if definition.isEmpty { throw Problem(5, "a setting is needed, such as max-length=1000") }
             if let endpoint, !endpoint.mirrorsQueues, definition.keys.contains(where: { $0.hasPrefix("ha-") }) {
                 throw Problem(5, "\(endpoint.productTitle) mirrors no queues: declare quorum queues instead")

@@ -42,10 +42,11 @@ extension PolicyInfo {
         definition.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
     }
 
-    /// Whether the form can hold it: typed as they are shown, its texts and settings stay the same.
+    /// Whether the form can hold it: its texts and settings stay the same.
     var canBeTyped: Bool {
-        [vhost, name, pattern, settings].allSatisfy(Form.Field.holds)
-            && (try? Form.arguments(settings, field: 0)) == definition
+        let text = Form.text(of: definition)
+        return [vhost, name, pattern, text].allSatisfy(Form.Field.holds)
+            && (try? Form.arguments(text, field: 0, known: .policyKeys)) == definition
     }
 
     /// Whether it applies to a queue.

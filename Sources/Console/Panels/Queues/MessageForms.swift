@@ -31,7 +31,10 @@ extension Form {
             "Edit a message of \(queue.name)", verb: "Publish",
             warning: "Publishes this body with the same headers and properties. The original is removed after the "
                 + "confirm. Messages ahead of it may be reordered\(requeue.returns).",
-            fields: [.text("body", text), .text("to", queue.name), .choice("original", ["remove", "keep"])], at: now
+            fields: [
+                .text("body", text), .text("to", queue.name).completing(.queues(in: queue.vhost)),
+                .choice("original", ["remove", "keep"]),
+            ], at: now
         ) { fields throws(Problem) in
             if fields[1].text.isEmpty { throw Problem(1, "enter the target queue") }
             try check(key: fields[1].text, field: 1)
@@ -52,7 +55,8 @@ extension Form {
                 + "routing key. Messages with another user's user-id stay. With 'only' or copy, the rest may be "
                 + "reordered\(requeue.returns).",
             fields: [
-                .text("to"), .choice("target type", kinds), .suggestion("count", "all"), .text("only"),
+                .text("to").completing(.destinations(in: queue.vhost, exchangesIf: 1, is: kinds[1])),
+                .choice("target type", kinds), .suggestion("count", "all"), .text("only"),
                 .choice("mode", ["move", "copy"]),
             ], at: now
         ) { fields throws(Problem) in

@@ -101,9 +101,9 @@ extension Form {
         return Form(
             "Declare a queue", verb: "Declare",
             fields: [
-                .text("name"), .text("vhost", vhost), .choice("type", endpoint?.queueTypes ?? ["classic"]),
+                .text("name"), .vhost(vhost), .choice("type", endpoint?.queueTypes ?? ["classic"]),
                 .flag("durable", true),
-                .flag("auto-delete", false), .text("arguments"),
+                .flag("auto-delete", false), .arguments("arguments", known: .queueArguments),
             ], at: now
         ) { fields throws(Problem) in
             try check(name: fields[0].text, field: 0, what: "a queue")
@@ -117,7 +117,7 @@ extension Form {
                 QueueSettings(
                     durable: fields[3].isOn, autoDelete: fields[4].isOn,
                     type: type == "classic" && !namesClassic ? nil : type,
-                    arguments: try arguments(fields[5].text, field: 5)))
+                    arguments: try arguments(fields[5].text, field: 5, known: .queueArguments)))
         }
     }
 }
