@@ -31,19 +31,25 @@ extension RemoteEndpoint {
 
     /// One page of the channels.
     public func channels(_ request: ListRequest) async throws(EndpointError) -> Page<ChannelInfo> {
-        try await list(
+        var page: Page<ChannelInfo> = try await list(
             "/api/channels", request, what: "the list of channels", name: \.name, vhost: \.vhost, tag: "monitoring")
+        page.items = await naming(page.items)
+        return page
     }
 
     /// One channel with its consumers.
     public func channel(name: String) async throws(EndpointError) -> ChannelInfo {
-        try await get("/api/channels/\(name.percentEncoded)", "channel '\(name)'", tag: "monitoring")
+        let path = "/api/channels/\(name.percentEncoded)"
+        let channel: ChannelInfo = try await get(path, "channel '\(name)'", tag: "monitoring")
+        return await naming([channel])[0]
     }
 
     /// The consumers of a vhost, or of all that the user may see.
     public func consumers(vhost: String?) async throws(EndpointError) -> [ConsumerInfo] {
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
-        return try await get("/api/consumers\(scope)", "the list of consumers", tag: "management")
+        let consumers: [ConsumerInfo] = try await get(
+            "/api/consumers\(scope)", "the list of consumers", tag: "management")
+        return await naming(consumers)
     }
 
     /// The vhosts that the user may see, by name.

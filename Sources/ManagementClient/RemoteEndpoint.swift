@@ -17,6 +17,7 @@ public final class RemoteEndpoint: Inspecting, Administering {
     public let address: String
     private let transport: Transport
     private let known = Mutex<EndpointCapabilities?>(nil)
+    let clients = ClientDirectory()
     /// The fields that the broker failed to sort queues by, and when.
     let failedSorts = Mutex<[QueueSortField: ContinuousClock.Instant]>([:])
 
@@ -111,9 +112,10 @@ public final class RemoteEndpoint: Inspecting, Administering {
 
     /// One queue with its consumers.
     public func queue(vhost: String, name: String) async throws(EndpointError) -> QueueInfo {
-        try await get(
-            Self.path("queues", QueueID(vhost: vhost, name: name)),
-            Self.title("queue", QueueID(vhost: vhost, name: name)), tag: "management")
+        let id = QueueID(vhost: vhost, name: name)
+        var queue: QueueInfo = try await get(Self.path("queues", id), Self.title("queue", id), tag: "management")
+        if let consumers = queue.consumerDetails { queue.consumerDetails = await naming(consumers) }
+        return queue
     }
 
     /// Declares a queue.

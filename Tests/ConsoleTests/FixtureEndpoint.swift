@@ -8,10 +8,11 @@ struct FixtureEndpoint: Inspecting {
     /// The queues that can be read one by one.
     var readable: [QueueInfo] = []
     var channelList = Fixture.channels
+    var totals = Fixture.overview(step: 0)
 
     func capabilities() -> EndpointCapabilities { EndpointCapabilities(product: .rabbitMQ, version: version) }
 
-    func overview() -> Overview { Fixture.overview(step: 0) }
+    func overview() -> Overview { totals }
 
     func nodes() -> [NodeInfo] { Fixture.nodes }
 

@@ -8,7 +8,7 @@ import Testing
 
 /// Golden files of every panel, with text and colours. After an intended change, `WARREN_UPDATE_GOLDENS=1 swift test
 /// --filter goldens` writes them again; then review the difference.
-private struct Screens {
+struct Screens {
     static let sizes = [Size(columns: 80, rows: 24), Size(columns: 120, rows: 40), Size(columns: 200, rows: 60)]
     static let folder = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Goldens")
 

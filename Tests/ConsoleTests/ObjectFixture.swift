@@ -133,6 +133,7 @@ extension Fixture {
         channel.messagesUnacknowledged = unacked
         channel.messagesUnconfirmed = unconfirmed
         channel.connectionDetails = ChannelDetails(connectionName: peer, peerHost: "10.0.4.17", peerPort: 50112)
+        channel.connectionDetails?.client = ClientName(given: "order-taker", product: "Pika")
         var stats = MessageStats()
         stats.publish = Measured(Int(rates.0) * 60, rate: rates.0)
         stats.confirm = Measured(Int(rates.1) * 60, rate: rates.1)
@@ -146,6 +147,7 @@ extension Fixture {
         var stuck = channel(3, confirm: false, unacked: 10, unconfirmed: 0, rates: (0, 0, 0, 0))
         stuck.name = "10.0.4.19:50000 -> 10.0.1.2:5672 (3)"
         stuck.connectionDetails = ChannelDetails(peerHost: "10.0.4.19", peerPort: 50000)
+        stuck.connectionDetails?.client = ClientName(product: "Bunny")
         stuck.user = "payments"
         stuck.prefetchCount = 10
         return stuck

@@ -1,10 +1,10 @@
 /// A filter for a list, as typed after `/`: terms separated by spaces, all of which must hold.
 ///
 /// ```
-/// orders            the name contains it, ignoring case
-/// !test             the name does not
-/// ~^orders\.(eu|us) the name matches the expression (see ``Pattern``)
-/// ready>1000        a field, with = != < <= > >= and numbers with k, M, G
+/// orders            the name or a column of text contains it, ignoring case
+/// !test             none of them does
+/// ~^orders\.(eu|us) one of them matches the expression (see ``Pattern``)
+/// ready>1000        a field or the title of a column, with = != < <= > >= and numbers with k, M, G
 /// type=quorum       texts are compared whole, ignoring case
 /// "a = b"           quotes keep spaces and signs
 /// ```
@@ -22,39 +22,61 @@ struct Filter<Item: Filterable>: Hashable, Sendable {
         terms = []
     }
 
-    /// Parses a filter. Throws a ``FilterError`` that tells what is wrong and where.
-    init(_ text: String) throws(FilterError) {
+    /// Parses a filter for a list with these columns. Throws a ``FilterError`` that tells what is wrong and where.
+    init(_ text: String, columns: [ObjectColumn] = []) throws(FilterError) {
         self.text = text
-        terms = try FilterParser(fields: Item.filterFields.map { ($0.name, $0.kind) }).terms(of: text)
+        let fields = Item.filterFields.map { FilterParser.Field(names: [$0.name] + $0.columnNames, kind: $0.kind) }
+        // A column that makes its cells only on the screen has no values to compare.
+        let shown = columns.map {
+            FilterParser.Field(
+                names: $0.cell == nil ? FilterParser.names(ofColumn: $0.title) : [],
+                kind: $0.alignsRight ? .number : .text)
+        }
+        terms = try FilterParser(fields: fields, columns: shown).terms(of: text)
     }
 
     /// The filter of a text that may have an error: then everything passes.
-    init(unchecked text: String) { self = (try? Filter(text)) ?? Filter() }
+    init(unchecked text: String, columns: [ObjectColumn] = []) {
+        self = (try? Filter(text, columns: columns)) ?? Filter()
+    }
 
     /// Whether everything passes.
     var isEmpty: Bool { terms.isEmpty }
 
     /// Whether an item passes.
-    func passes(_ item: Item) -> Bool { terms.allSatisfy { holds($0, for: item) } }
+    func passes(_ item: Item) -> Bool { passes(item, shown: []) }
 
-    private func holds(_ term: FilterTerm, for item: Item) -> Bool {
+    /// Whether an item passes, given the values in the columns of its row.
+    func passes(_ item: Item, shown: [ObjectRow.Key]) -> Bool { terms.allSatisfy { holds($0, for: item, shown) } }
+
+    private func holds(_ term: FilterTerm, for item: Item, _ shown: [ObjectRow.Key]) -> Bool {
+        func anyText(_ test: (String) -> Bool) -> Bool {
+            test(item.filterName) || shown.contains { if case .text(let text) = $0 { test(text) } else { false } }
+        }
         switch term.test {
         case .contains(let needle):
-            return item.filterName.lowercased().contains(needle.lowercased()) != term.isInverse
+            let needle = needle.lowercased()
+            return anyText { $0.lowercased().contains(needle) } != term.isInverse
         case .matches(let pattern):
-            return pattern.matches(item.filterName) != term.isInverse
+            return anyText(pattern.matches) != term.isInverse
         case .field(let place, let comparison, let wanted):
-            guard let value = Item.filterFields[place].value(item) else { return false }
-            return comparison.holds(value, wanted) != term.isInverse
+            let fields = Item.filterFields
+            let value =
+                place < fields.count ? fields[place].value(item) : shown.dropFirst(place - fields.count).first?.value
+            return value.map { comparison.holds($0, wanted) != term.isInverse } ?? false
         }
     }
 
     /// The lines of the help about filters for such items: the forms, then every field with its meaning.
-    static var help: [(form: String, meaning: String)] {
+    static func help(searchesColumns: Bool) -> [(form: String, meaning: String)] {
+        let place = searchesColumns ? "the name or a column" : "the name"
         let forms = [
-            ("text  !text", "the name contains the text; does not contain it"),
-            ("~regex", "names that match: . [] () | * + ? {n,m} ^ $ \\d \\w \\s"),
-            ("field>1000", "= != < <= > >=; numbers with k, M, G; terms joined by spaces"),
+            ("text  !text", "\(place) contains the text; does not contain it"),
+            ("~regex", "\(place) matches: . [] () | * + ? {n,m} ^ $ \\d \\w \\s"),
+            (
+                "field>1000",
+                "a field below, or a column's title; = != < <= > >=; numbers with k, M, G; terms joined by spaces"
+            ),
         ]
         return forms + Item.filterFields.map { ($0.name, $0.meaning) }
     }
@@ -68,7 +90,7 @@ struct FilterTerm: Hashable, Sendable {
         case contains(String)
         /// The name matches an expression.
         case matches(Pattern)
-        /// A field, by its index in the table, compared with a value.
+        /// A field or a column, by its index in the fields followed by the columns, compared with a value.
         case field(Int, FilterComparison, FilterValue)
     }
 
@@ -96,6 +118,16 @@ extension FilterComparison {
             case .greaterOrEqual: return value >= wanted
             }
         default: return false
+        }
+    }
+}
+
+extension ObjectRow.Key {
+    /// The value to compare; nil if it is not provided.
+    fileprivate var value: FilterValue? {
+        switch self {
+        case .text(let text): .text(text)
+        case .number(let number): number.map(FilterValue.number)
         }
     }
 }

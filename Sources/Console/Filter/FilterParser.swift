@@ -1,7 +1,21 @@
 /// Reads the terms of a filter.
 struct FilterParser {
+    /// Something that a term can compare. The help lists its first name.
+    struct Field {
+        let names: [String]
+        let kind: FilterKind
+    }
+
     /// The known fields, in the order of their table.
-    let fields: [(name: String, kind: FilterKind)]
+    let fields: [Field]
+    /// The columns of the list. A field of the same name comes first.
+    let columns: [Field]
+
+    /// The names of a column in a filter: "NO ACK" is `no-ack`, and "PUB/s" is `pub/s` or `pub`.
+    static func names(ofColumn title: String) -> [String] {
+        let name = title.lowercased().replacing(" ", with: "-")
+        return name.hasSuffix("/s") ? [name, String(name.dropLast(2))] : [name]
+    }
 
     /// A character with its column. A quoted character has no special meaning.
     private struct Letter {
@@ -83,13 +97,14 @@ struct FilterParser {
         let written = string(word[operatorStart..<operatorEnd])
         let name = string(word[..<operatorStart])
         let start = word[word.startIndex].column
-        let fieldNames = fields.map(\.name).joined(separator: ", ")
+        let fieldNames = fields.compactMap(\.names.first).joined(separator: ", ")
+        let fields = fields + columns
         guard !name.isEmpty else {
             throw FilterError(
                 column: start, problem: "no field before '\(written)'",
                 expected: "one of \(fieldNames), or quotes around a text with '\(written)'")
         }
-        guard let place = fields.firstIndex(where: { $0.name == name.lowercased() }) else {
+        guard let place = fields.firstIndex(where: { $0.names.contains(name.lowercased()) }) else {
             throw FilterError(
                 column: start, problem: "there is no field '\(name)'",
                 expected: "one of \(fieldNames), or quotes around a text with '\(written)'")

@@ -17,6 +17,16 @@ struct FilterField<Item>: Sendable {
     /// Its value; `nil` if the broker does not provide it.
     var value: @Sendable (Item) -> FilterValue?
 
+    /// Its other names, from the title of the column that shows it.
+    var columnNames: [String] = []
+
+    /// The same field, which a column with another title shows.
+    func shown(as title: String) -> FilterField {
+        var field = self
+        field.columnNames = FilterParser.names(ofColumn: title)
+        return field
+    }
+
     /// A text field, compared as a whole and ignoring case.
     static func text(
         _ name: String, _ meaning: String, _ value: @escaping @Sendable (Item) -> String?

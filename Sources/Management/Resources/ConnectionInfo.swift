@@ -49,9 +49,6 @@ public struct ConnectionInfo: Hashable, Sendable, Codable {
     /// The properties that the client sent when it connected.
     public var clientProperties: [String: JSONValue]
 
-    /// The name its client gave it (`connection_name` among the client's properties).
-    public var clientProvidedName: String? { clientProperties["connection_name"]?.stringValue }
-
     /// A connection of which only the name is known.
     public init(name: String) {
         self.name = name

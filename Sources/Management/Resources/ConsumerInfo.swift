@@ -59,6 +59,8 @@ public struct ChannelDetails: Hashable, Sendable, Codable {
     public var peerHost: String?
     /// The client's port.
     public var peerPort: Int?
+    /// What the client says of itself. The management API has no such field: the endpoint takes it from the connection.
+    public var client = ClientName()
 
     /// A channel of which any field may be unknown.
     public init(

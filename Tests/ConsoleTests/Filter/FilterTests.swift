@@ -125,7 +125,8 @@ private func check<Item: Filterable>(_: Item.Type) {
         #expect(!field.name.contains { "<>=!~\" ".contains($0) || $0.isUppercase } && !field.meaning.isEmpty)
         let value = ["text": "x", "number": "1", "bytes": "1", "flag": "yes"]["\(field.kind)"] ?? ""
         #expect(throws: Never.self) { try Filter<Item>("\(field.name)=\(value)") }
-        #expect(Filter<Item>.help.contains { $0.form == field.name && $0.meaning == field.meaning })
+        #expect(
+            Filter<Item>.help(searchesColumns: true).contains { $0.form == field.name && $0.meaning == field.meaning })
     }
 }
 

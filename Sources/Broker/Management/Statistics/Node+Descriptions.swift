@@ -152,9 +152,11 @@ extension Node {
 
     private func details(of channel: Channel) -> ChannelDetails {
         let connection = channel.connection
-        return ChannelDetails(
+        var details = ChannelDetails(
             name: channel.name, number: Int(channel.number), connectionName: connection.name, user: connection.user,
             node: configuration.name, peerHost: connection.peerHost, peerPort: connection.peerPort)
+        details.client = ClientName(properties: connection.clientProperties.json)
+        return details
     }
 
     func info(of exchange: Exchange, in host: VirtualHost) -> ExchangeInfo {

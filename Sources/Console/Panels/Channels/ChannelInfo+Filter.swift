@@ -18,6 +18,7 @@ extension ChannelInfo: Filterable {
         .rate("confirmed", "publishes confirmed per second") { $0.messageStats?.confirm?.rate },
         .rate("deliver", "messages delivered per second") { $0.messageStats?.deliverGet?.rate },
         .rate("ack", "acknowledgements per second") { $0.messageStats?.ack?.rate },
+        .rate("unroutable", "published messages per second that reach no queue", \.unroutableRate),
         .flag("confirms", "whether its publishes are confirmed", \.confirm),
         .flag("tx", "whether it is transactional", \.transactional),
     ]

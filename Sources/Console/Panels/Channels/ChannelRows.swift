@@ -4,7 +4,7 @@ import Monitor
 /// Channels as rows of a list.
 enum ChannelRows {
     static let columns: [ObjectColumn] = [
-        .name("CHANNEL", 21, "the client's address and port, and the channel's number on its connection"),
+        .name("CHANNEL", 21, "the client's name, else its product and address; and the channel's number"),
         .text("USER", 9, 5, "the user of its connection"),
         .text("MD", 2, 1, "C confirms, T transactions, F slowed down"),
         .figure("PREF", 5, 2, "prefetch of each consumer; ∞ no limit; * shared by all consumers of the channel"),
@@ -14,7 +14,9 @@ enum ChannelRows {
         .figure("CNF/s", 6, 3, "publisher confirms per second"),
         .figure("DLV/s", 6, 6, "deliveries per second"),
         .figure("ACK/s", 6, 4, "acknowledgements per second"),
+        .figure("UNRTE/s", 7, 3, "published messages per second that reach no queue"),
         .figure("CONS", 4, 7, "consumers"),
+        .text("ADDRESS", 21, 8, "the client's address and port"),
         .text("STATE", 8, 8, "the channel's state: running, idle, flow …"),
         .text("VHOST", 8, 9, "the vhost of its connection"),
         .text("NODE", 16, 10, "the node it is connected to"),
@@ -23,7 +25,7 @@ enum ChannelRows {
     static func row(_ channel: ChannelInfo) -> ObjectRow {
         var row = ObjectRow(.channel(channel.name))
         let stats = channel.messageStats
-        row.add(text: title(channel))
+        row.add(text: channel.title)
         row.add(text: channel.user)
         row.add(text: mode(channel))
         let limit = prefetch(channel)
@@ -38,19 +40,15 @@ enum ChannelRows {
             channel.confirm == false ? "-" : Figures.rate(stats?.confirm?.rate), by: stats?.confirm?.rate)
         row.add(rate: stats?.deliverGet?.rate)
         row.add(rate: stats?.ack?.rate)
+        row.add(rate: channel.unroutableRate, finding == .unroutable ? .warning : .text)
         row.add(count: channel.consumerCount)
+        row.add(text: channel.connectionDetails?.address)
         row.add(text: channel.state)
         row.add(text: channel.vhost)
         row.add(text: channel.node)
-        row.words = "\(title(channel)): \(words(channel, finding))"
+        row.words = "\(channel.title): \(words(channel, finding))"
         if finding != nil { row.role = .warning }
         return row
-    }
-
-    static func title(_ channel: ChannelInfo) -> String {
-        let details = channel.connectionDetails
-        guard let (host, port) = both(details?.peerHost, details?.peerPort) else { return channel.name }
-        return "\(host):\(port) (\(channel.number ?? 0))"
     }
 
     static func mode(_ channel: ChannelInfo) -> String {
@@ -68,7 +66,7 @@ enum ChannelRows {
     }
 
     /// A problem of a channel.
-    enum Finding: Hashable { case full, unconfirmed }
+    enum Finding: Hashable { case full, unconfirmed, unroutable }
 
     static func finding(_ channel: ChannelInfo) -> Finding? {
         let stats = channel.messageStats
@@ -83,7 +81,7 @@ enum ChannelRows {
         {
             return .unconfirmed
         }
-        return nil
+        return (channel.unroutableRate ?? 0) > 0 ? .unroutable : nil
     }
 
     private static func words(_ channel: ChannelInfo, _ finding: Finding?) -> String {
@@ -93,6 +91,10 @@ enum ChannelRows {
                 "prefetch is full, no acks arrive. Blocked until the client acks or disconnects."
         case .unconfirmed?:
             return "\(Figures.count(channel.messagesUnconfirmed)) publishes are unconfirmed, and no confirms arrive."
+        case .unroutable?:
+            let isReturned = (channel.messageStats?.dropUnroutable?.rate ?? 0) == 0
+            return "publishes \(Figures.rate(channel.unroutableRate))/s that reach no queue and are "
+                + (isReturned ? "returned to it." : "dropped.")
         case nil: break
         }
         let publishes = channel.messageStats?.publish?.rate ?? 0
@@ -111,6 +113,18 @@ enum ChannelRows {
     }
 }
 
+extension MessageStats {
+    /// Messages per second that are dropped or returned because they reach no queue; nil if neither is counted.
+    var unroutableRate: Double? {
+        let rates = [dropUnroutable?.rate, returnUnroutable?.rate].compactMap { $0 }
+        return rates.isEmpty ? nil : rates.reduce(0, +)
+    }
+}
+
+extension ChannelInfo {
+    var unroutableRate: Double? { messageStats?.unroutableRate }
+}
+
 extension Int {
     /// The product, or the largest number there is.
     fileprivate func multipliedClamped(by other: Int) -> Int {
@@ -122,6 +136,11 @@ extension Int {
 extension ObjectDetail {
     init(_ channel: ChannelInfo) {
         self.init()
+        title = channel.title
+        if let connection = channel.connectionName {
+            let client = channel.connectionDetails?.clientTitle ?? connection
+            lines.append(.row("connection \(client)", .text, Link(opens: .connection(connection))))
+        }
         add("name", channel.name)
         add("state", channel.state)
         add("user", channel.user)

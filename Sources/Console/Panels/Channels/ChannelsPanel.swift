@@ -13,8 +13,34 @@ extension Panel {
 extension PolledList<Page<ChannelInfo>> {
     static let channels = Self(
         "channels", rowCount: \.items.count,
-        fetch: { endpoint, vhost throws(EndpointError) in try await endpoint.channels(ListRequest(vhost: vhost)) },
+        fetch: { endpoint, vhost throws(EndpointError) in try await fetchChannels(endpoint, vhost: vhost) },
         receive: { page, _, history, now in history.record(channels: page.items, at: now) })
+
+    /// At most this many pages are searched for the publishers of unroutable messages.
+    private static let mostPages = 20
+
+    /// Requests the first page of channels. If the broker counts unroutable messages that these channels do not explain,
+    /// adds their publishers from the other pages.
+    static func fetchChannels(
+        _ endpoint: any Inspecting, vhost: String?
+    ) async throws(EndpointError) -> Page<ChannelInfo> {
+        var request = ListRequest(vhost: vhost)
+        var first = try await endpoint.channels(request)
+        guard !first.isWhole, let total = try await endpoint.overview().messageStats.unroutableRate else {
+            return first
+        }
+        // The rates are sampled at different moments, so they never add up exactly.
+        while first.items.reduce(0, { $0 + ($1.unroutableRate ?? 0) }) < total / 2,
+            request.page < min(first.pageCount, mostPages)
+        {
+            request.page += 1
+            let known = Set(first.items.map(\.name))
+            first.items += try await endpoint.channels(request).items.filter {
+                ($0.unroutableRate ?? 0) > 0 && !known.contains($0.name)
+            }
+        }
+        return first
+    }
 }
 
 extension MonitorState {
@@ -58,10 +84,6 @@ private func channelCharts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeCh
 }
 
 private func channelClient(_ ref: ObjectRef, _ monitor: MonitorState) -> Client? {
-    let name = ref.id.name
-    let channel = monitor.channels.value?.items.first { $0.name == name }
-    // A channel's name is "CONNECTION (NUMBER)".
-    let fromName = name.lastIndex(of: "(").map { String(name[..<$0].dropLast()) }
-    let connection = channel?.connectionDetails?.connectionName ?? channel?.connectionDetails?.name ?? fromName
-    return connection.map { Client(connection: $0, user: channel?.user) }
+    let channel = monitor.channels.value?.items.first { $0.name == ref.id.name } ?? ChannelInfo(name: ref.id.name)
+    return channel.connectionName.map { Client(connection: $0, user: channel.user) }
 }

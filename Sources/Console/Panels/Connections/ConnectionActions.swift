@@ -61,7 +61,7 @@ extension BlastRadius {
         let channels = connection.channels.map { $0 == 1 ? "1 channel" : "\(Figures.exact($0)) channels" }
         return BlastRadius { age in
             [
-                "The client of user \(connection.user ?? "–") loses \(channels ?? "its channels") (\(age)).",
+                "\(connection.title) (user \(connection.user ?? "–")) loses \(channels ?? "its channels") (\(age)).",
                 "Its unacknowledged deliveries are requeued. Most clients reconnect.",
             ]
         }

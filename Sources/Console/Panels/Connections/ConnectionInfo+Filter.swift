@@ -5,7 +5,7 @@ extension ConnectionInfo: Filterable {
 
     static let filterFields: [FilterField<ConnectionInfo>] = [
         .text("name", "the connection's full name", \.name),
-        .text("client", "the name its client gave it", \.clientProvidedName),
+        .text("client", "the name its client gave it", \.client.given),
         .text("vhost", "the vhost it is in", \.vhost),
         .text("user", "the connected user", \.user),
         .text("node", "the node it is connected to", \.node),

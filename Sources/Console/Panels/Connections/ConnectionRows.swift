@@ -4,44 +4,41 @@ import Monitor
 /// Client connections as rows of a list.
 enum ConnectionRows {
     static let columns: [ObjectColumn] = [
-        .name("CONNECTION", 21, "the client's address and port, or the name its client gave it"),
+        .name("CONNECTION", 21, "the client's name, else its product and address"),
         .text("USER", 10, 2, "the user it authenticated as"),
         .text("STATE", 8, 0, "running, flow (slowed down), blocked (memory or disk alarm), closing …"),
         .figure("CHAN", 4, 1, "open channels"),
         .figure("FROM/s", 7, 3, "bytes received from the client per second"),
         .figure("TO/s", 7, 4, "bytes sent to the client per second"),
+        .text("ADDRESS", 21, 5, "the client's address and port"),
         .text("VHOST", 8, 5, "the vhost it opened"),
         .text("PROTOCOL", 11, 7, "its protocol"),
         .text("TLS", 3, 8, "whether it is encrypted"),
-        .text("CLIENT", 18, 6, "the library the client says it uses"),
+        .text("LIBRARY", 18, 6, "the library the client says it uses"),
         .text("NODE", 16, 9, "the node it is connected to"),
     ]
 
     static func row(_ connection: ConnectionInfo) -> ObjectRow {
         var row = ObjectRow(.connection(connection.name))
-        row.add(text: title(connection))
+        row.add(text: connection.title)
         row.add(text: connection.user)
         let isHeld = ["blocked", "blocking", "flow"].contains(connection.state)
         row.add(text: connection.state, isHeld ? .warning : .text)
         row.add(count: connection.channels)
         row.add(Figures.octets(connection.received?.rate), by: connection.received?.rate)
         row.add(Figures.octets(connection.sent?.rate), by: connection.sent?.rate)
+        row.add(text: connection.address)
         row.add(text: connection.vhost)
         row.add(text: connection.protocol)
         row.add(text: connection.ssl.map { $0 ? "yes" : "no" })
-        row.add(text: client(connection))
+        row.add(text: library(connection))
         row.add(text: connection.node)
-        row.words = "\(title(connection)): \(words(connection))"
+        row.words = "\(connection.title): \(words(connection))"
         if isHeld { row.role = .warning }
         return row
     }
 
-    static func title(_ connection: ConnectionInfo) -> String {
-        let peer = both(connection.peerHost, connection.peerPort).map { "\($0):\($1)" } ?? connection.name
-        return connection.clientProvidedName.map { "\(peer) \($0)" } ?? peer
-    }
-
-    private static func client(_ connection: ConnectionInfo) -> String? {
+    private static func library(_ connection: ConnectionInfo) -> String? {
         let product = connection.clientProperties["product"]?.stringValue
         let version = connection.clientProperties["version"]?.stringValue
         return product.map { [$0, version].compactMap { $0 }.joined(separator: " ") }
@@ -70,8 +67,9 @@ enum ConnectionRows {
 extension ObjectDetail {
     init(_ connection: ConnectionInfo, _ channels: [ChannelInfo]) {
         self.init()
+        title = connection.title
         add("name", connection.name)
-        add("client name", connection.clientProvidedName ?? "none")
+        add("client name", connection.client.given ?? "none")
         add("state", connection.state)
         add("user", connection.user)
         add("vhost", connection.vhost)
@@ -85,10 +83,7 @@ extension ObjectDetail {
         add("received", octets(connection.received))
         add("sent", octets(connection.sent))
         add("sends waiting", connection.sendPending.map(Figures.exact))
-        let own = channels.filter { channel in
-            channel.connectionDetails?.connectionName == connection.name
-                || channel.name.hasPrefix(connection.name + " (")
-        }
+        let own = channels.filter { $0.connectionName == connection.name }
         if !own.isEmpty {
             head("CHANNELS")
             for channel in own {
@@ -97,7 +92,7 @@ extension ObjectDetail {
                 lines.append(
                     .row(
                         "(\(channel.number ?? 0))  \(mode)  unacked \(unacked)  prefetch \(channel.prefetchCount ?? 0)",
-                        .text, nil))
+                        .text, Link(opens: .channel(channel.name))))
             }
         }
         var properties = connection.clientProperties

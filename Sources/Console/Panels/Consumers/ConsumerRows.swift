@@ -6,7 +6,9 @@ enum ConsumerRows {
     static let columns: [ObjectColumn] = [
         .name("QUEUE", 12, "the queue that it consumes"),
         ObjectColumn(title: "TAG", meaning: "the consumer tag", width: 12, wider: [(110, 20), (150, 32)], priority: 4),
-        .text("CLIENT", 21, 3, "the client's address and port"),
+        ObjectColumn(
+            title: "CLIENT", meaning: "the client's name, else its product and address", width: 21, wider: [(150, 32)],
+            priority: 3),
         .figure("CH", 3, 5, "the number of its channel on the connection"),
         .text("ACK", 6, 2, "the ack mode: manual or auto"),
         .figure("PREF", 5, 1, "deliveries it may hold unacknowledged; ∞ for no limit"),
@@ -36,7 +38,7 @@ enum ConsumerRows {
         row.add(text: details?.user)
         row.add(text: info.activityStatus)
         row.add(text: details?.node)
-        row.words = "\(info.consumerTag): \(words(consumer))"
+        row.words = "\(info.title): \(words(consumer))"
         if consumer.isBlocked { row.role = .warning }
         return row
     }
@@ -68,12 +70,16 @@ extension ObjectDetail {
         self.init()
         let (info, details) = (consumer.info, consumer.info.channelDetails)
         let role: ThemeRole = consumer.isBlocked ? .warning : .text
-        let links: [ObjectRef?] = [
-            info.queue.map(ObjectRef.queue), details?.name.map(ObjectRef.channel),
-            details?.connectionName.map(ObjectRef.connection),
+        title = [consumer.client ?? info.consumerTag, info.queue?.name].compactMap { $0 }.joined(separator: " on ")
+        let links: [(ObjectRef?, String?)] = [
+            (info.queue.map(ObjectRef.queue), nil), (details?.name.map(ObjectRef.channel), consumer.channel?.title),
+            (details?.connectionName.map(ObjectRef.connection), consumer.client),
         ]
-        for case let ref? in links { lines.append(.row("\(ref.noun) \(ref.name)", .text, Link(opens: ref))) }
+        for case (let ref?, let name) in links {
+            lines.append(.row("\(ref.noun) \(name ?? ref.name)", .text, Link(opens: ref)))
+        }
         head("CONSUMER")
+        add("client", consumer.client)
         add("tag", info.consumerTag)
         add("vhost", info.queue?.vhost)
         add("user", details?.user)

@@ -1,8 +1,7 @@
 import Management
 
 extension ListedConsumer: Filterable {
-    /// A text without a field searches the queue, the tag and the client.
-    var filterName: String { [info.queue?.name, info.consumerTag, client].compactMap { $0 }.joined(separator: " ") }
+    var filterName: String { id.name }
 
     static let filterFields: [FilterField<ListedConsumer>] = [
         .text("queue", "the queue's full name", \.info.queue?.name),

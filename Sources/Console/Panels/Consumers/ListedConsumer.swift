@@ -41,11 +41,8 @@ struct ListedConsumer: Sendable {
 
     var ref: ObjectRef { ObjectRef(.consumers, id) }
 
-    /// The client's address and port.
-    var client: String? {
-        let details = info.channelDetails
-        return both(details?.peerHost, details?.peerPort).map { "\($0):\($1)" } ?? details?.connectionName
-    }
+    /// The client's name, else its product and address.
+    var client: String? { info.channelDetails?.clientTitle }
 
     /// "manual" or "auto".
     var ackMode: String? { info.ackRequired.map { $0 ? "manual" : "auto" } }

@@ -65,19 +65,25 @@ struct Listing: Sendable {
         self.preview = preview
         self.creating = creating
         self.words = words
+        // Where the broker filters too, it knows only the names.
+        let searchesColumns = !arranger.sendsFilter
         self.rows = { monitor, text in
-            let filter = Filter<Item>(unchecked: text)
-            return rows((items(monitor).value?.items ?? []).filter(filter.passes), monitor)
+            let filter = Filter<Item>(unchecked: text, columns: columns)
+            let all = items(monitor).value?.items ?? []
+            guard searchesColumns, !filter.isEmpty else { return rows(all.filter(filter.passes), monitor) }
+            let byRef = Dictionary(all.map { (ref($0), $0) }) { first, _ in first }
+            return rows(all, monitor).filter { row in byRef[row.ref].map { filter.passes($0, shown: row.keys) } == true
+            }
         }
         filterError = { text in
             do throws(FilterError) {
-                _ = try Filter<Item>(text)
+                _ = try Filter<Item>(text, columns: columns)
                 return nil
             } catch {
                 return error
             }
         }
-        filterHelp = Filter<Item>.help
+        filterHelp = Filter<Item>.help(searchesColumns: searchesColumns)
         scope = { items($0).value?.scope }
         freshness = { Freshness(items($0)) }
         refusal = { items($0).refusal }

@@ -27,6 +27,8 @@ struct ObjectDetail: Sendable {
     }
 
     var lines: [Line]
+    /// What a person calls the object; nil for its name.
+    var title: String?
     /// Whether its lines are too long to flow in columns.
     var needsWholeWidth = false
 

@@ -7,9 +7,11 @@ enum ObjectDetailView {
     static func draw(_ ref: ObjectRef, _ state: ConsoleState, _ canvas: inout Canvas) {
         let body = ChromeLayout(canvas.size).body
         let width = canvas.size.columns - 2
-        canvas.put(TextWidth.cutMiddle("\(ref.noun) \(ref.name)", width), .title, column: 1, row: body.lowerBound)
+        let detail = ref.panel.detail(ref, state)
+        let title = "\(ref.noun) \(detail?.title ?? ref.name)"
+        canvas.put(TextWidth.cutMiddle(title, width), .title, column: 1, row: body.lowerBound)
         let isOld = state.showsOldFigures
-        guard let detail = ref.panel.detail(ref, state) else {
+        guard let detail else {
             let key = state.keyName(of: .back)
             var text = state.problem ?? "Not found, or hidden from this user. \(key) goes back."
             if ref.panel.listing?.freshness(state.monitor).sampledAt == nil, state.problem == nil {
@@ -72,7 +74,7 @@ enum ObjectDetailView {
     static func width(_ line: ObjectDetail.Line) -> Int {
         switch line {
         case .head(let text): TextWidth.of(text)
-        case .figure(_, let value, _): labelWidth + TextWidth.of(value)
+        case .figure(_, let value, _): labelWidth + 2 + TextWidth.of(value)
         case .row(let text, _, _): TextWidth.of(text) + 2
         case .empty: 0
         }
@@ -86,11 +88,14 @@ enum ObjectDetailView {
         return max(body / 3, min(body / 2, body - 1 - (detail.lines.count + columns - 1) / columns))
     }
 
-    /// On a wide screen the lines flow in columns.
-    private static func columnCount(_ detail: ObjectDetail, _ size: Size) -> Int {
+    /// On a wide screen the lines flow in columns, if that cuts none of them.
+    static func columnCount(_ detail: ObjectDetail, _ size: Size) -> Int {
         if detail.needsWholeWidth { return 1 }
-        return size.columns >= 180 ? 3 : size.columns >= 110 ? 2 : 1
+        let widest = max(leastColumn, detail.lines.reduce(0) { max($0, width($1)) })
+        return min(3, max(1, (size.columns - 2) / (widest + 2)))
     }
+
+    private static let leastColumn = 52
 
     /// How many lines of the open object a screen shows.
     static func height(_ state: ConsoleState) -> Int {

@@ -13,6 +13,8 @@ struct ObjectList: Sendable {
     private(set) var totals = ""
     /// Whether the rows are of more than one vhost.
     private(set) var hasSeveralVhosts = false
+    /// The width of the longest cell in each column; empty if the columns make their cells only on the screen.
+    private(set) var longestCells: [Int] = []
     /// The error in the filter that is being typed.
     private(set) var filterError: FilterError?
     /// The selected object; nil only while there are no rows.
@@ -42,8 +44,6 @@ struct ObjectList: Sendable {
     private var isChosen = false
     /// Where to put the selection when another page arrives.
     private var landing = Landing.stay
-    /// Spaces after the longest name.
-    private static let namePadding = 4
 
     private enum Landing { case stay, first, last }
 
@@ -77,6 +77,9 @@ struct ObjectList: Sendable {
             if !marks.isEmpty { marks.formIntersection(rows.map(\.ref)) }
         }
         totals = listing.totals(rows)
+        longestCells = (rows.first?.cells.indices ?? 0..<0).map { place in
+            rows.reduce(0) { max($0, TextWidth.of($1.cells[place].text)) }
+        }
         hasSeveralVhosts = rows.contains { $0.ref.id.vhost != rows[0].ref.id.vhost }
         settleSelection()
     }
@@ -172,35 +175,4 @@ struct ObjectList: Sendable {
 
     // MARK: Table
 
-    /// The table at a width. If everything fits, the name column is only as wide as the longest name, so that the
-    /// numbers are close to it. `all`: if not everything fits, the rightmost columns are dropped, which scrolling
-    /// reaches, instead of the least important ones.
-    func table(_ theme: Theme, width: Int, all: Bool) -> Table {
-        let columns = panel.listing?.columns ?? []
-        let others = columns.reduce(Table.markerWidth) { $0 + ($1.isName ? 0 : $1.width + 1) }
-        let least = (columns.first?.width ?? 0) + Self.namePadding
-        // If the names are made only for the rows on the screen, the longest is unknown: the column takes all the room.
-        let longest =
-            columns.first?.cell != nil
-            ? width : rows.reduce(least) { max($0, TextWidth.of($1.cells.first?.text ?? "") + Self.namePadding) }
-        let hasRoom = others + longest <= width
-        return Table(
-            columns: columns.enumerated().map { place, column in
-                // A column as wide as the screen has no room beside the others, so that the table leaves it out.
-                let isLeftOut = width < column.leastScreen && !all && firstColumn == 0
-                let own = isLeftOut ? width : column.width(on: width)
-                return Table.Column(
-                    column.title,
-                    width: !column.isName ? .fixed(own) : hasRoom ? .fixed(longest) : .flexible(minimum: own),
-                    alignment: column.alignsRight ? .right : .left, priority: all ? place : column.priority,
-                    isPinned: column.isName)
-            },
-            sort: order.flatMap { order in
-                panel.listing?.sortKeys[order.key].column.map {
-                    Table.Sort(column: $0, isDescending: order.isDescending)
-                }
-            },
-            headerStyle: theme.style(.header), sortStyle: theme.style(.title), rowStyle: theme.style(.text),
-            selectionStyle: theme.style(.selection))
-    }
 }

@@ -128,12 +128,13 @@ enum ObjectListView {
     ) {
         canvas.rule(row: rows.lowerBound)
         guard let ref = state.list.selection else { return }
-        canvas.put(" \(TextWidth.cutMiddle(ref.name, 60)) ", .title, column: 2, row: rows.lowerBound)
+        let detail = listing.preview == .detail ? ref.panel.detail(ref, state) : nil
+        canvas.put(" \(TextWidth.cutMiddle(detail?.title ?? ref.name, 60)) ", .title, column: 2, row: rows.lowerBound)
         switch listing.preview {
         case .charts:
             let area = Rect(column: 1, row: rows.lowerBound + 1, columns: canvas.size.columns - 2, rows: rows.count - 1)
             TimeChart.draw(ref.panel.charts(ref, state.monitor), state, in: area, &canvas)
-        case .detail: if let detail = ref.panel.detail(ref, state) { draw(detail, state, rows, &canvas) }
+        case .detail: if let detail { draw(detail, state, rows, &canvas) }
         }
     }
 

@@ -42,7 +42,9 @@ struct Attention: Hashable, Sendable {
             let row = ExchangeRows.row(exchange, showsVhost: monitor.showsVhost)
             items.append(Item(sign: "!", text: row.words, role: row.role, opens: row.ref))
         }
-        for channel in monitor.channels.value?.items ?? [] where ChannelRows.finding(channel) == .unconfirmed {
+        for channel in monitor.channels.value?.items ?? [] {
+            // A full prefetch is listed with its queue.
+            guard let finding = ChannelRows.finding(channel), finding != .full else { continue }
             let row = ChannelRows.row(channel)
             items.append(Item(sign: "!", text: row.words, role: .warning, opens: row.ref))
         }

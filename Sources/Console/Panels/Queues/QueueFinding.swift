@@ -6,7 +6,7 @@ enum QueueFinding: Hashable, Sendable {
     /// Its state says that it does not serve clients.
     case down(state: String)
     /// Deliveries are unacknowledged and no acks arrive. `limit`: the consumers' prefetch, if known. `consumer`: its
-    /// tag, if there is only one. `quiet`: how long no ack has been seen.
+    /// client, if there is only one. `quiet`: how long no ack has been seen.
     case stalled(unacked: Int, limit: Int?, consumer: String?, quiet: Duration)
     /// Messages are ready and there is no consumer.
     case noConsumer(ready: Int)
@@ -88,7 +88,7 @@ enum QueueFinding: Hashable, Sendable {
         let lastAck = points.last { ($0.ack ?? 0) > 0 || ($0.unacknowledged ?? 0) == 0 } ?? points.first
         var quiet = Duration.zero
         if let now = points.last, let lastAck { quiet = now.time - lastAck.time }
-        let consumer = queue.consumerDetails.flatMap { $0.count == 1 ? $0.first?.consumerTag : nil }
+        let consumer = queue.consumerDetails.flatMap { $0.count == 1 ? $0.first?.title : nil }
         return .stalled(unacked: unacked, limit: known, consumer: consumer, quiet: quiet)
     }
 

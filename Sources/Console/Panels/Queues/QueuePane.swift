@@ -28,7 +28,7 @@ enum QueuePane: String, CaseIterable, Sendable {
             guard let consumers = state.targetRow?.queue.consumerDetails else {
                 return [.row("not loaded yet", .dim, nil)]
             }
-            return consumers.isEmpty ? [.row("no consumers", .dim, nil)] : [heads] + consumers.map(line)
+            return consumers.isEmpty ? [.row("no consumers", .dim, nil)] : table(consumers)
         case .bindings:
             if let error = state.monitor.detail.error { return [.row(error.message, .critical, nil)] }
             guard let bindings = bindings(state) else { return [.row("loading …", .dim, nil)] }
@@ -56,28 +56,30 @@ enum QueuePane: String, CaseIterable, Sendable {
         return detail
     }
 
-    /// The line of a consumer: tag, prefetch, acknowledgement mode, user and channel.
-    private static func line(_ consumer: ConsumerInfo) -> ObjectDetail.Line {
-        let prefetch = consumer.prefetchCount.map { $0 == 0 ? "∞" : Figures.count($0) } ?? Figures.notProvided
-        let acks = consumer.ackRequired.map { $0 ? "yes" : "auto" } ?? Figures.notProvided
-        let channel = consumer.channelDetails
-        let peer = both(channel?.peerHost, channel?.peerPort).map { "\($0):\($1)" } ?? channel?.connectionName
-        let place = [peer, channel?.number.map { "(\($0))" }].compactMap { $0 }.joined(separator: " ")
-        let status = consumer.active == false ? " waiting" : ""
-        return .row(
-            cells(consumer.consumerTag, prefetch, acks, channel?.user ?? Figures.notProvided, place + status), .text,
-            channel?.name.map { ObjectDetail.Link(opens: .channel($0)) })
+    /// The table of consumers. Its columns are as wide as their longest text, up to a limit.
+    private static func table(_ consumers: [ConsumerInfo]) -> [ObjectDetail.Line] {
+        let rows = [["CLIENT", "PREF", "ACK", "USER", "TAG"]] + consumers.map(cells)
+        let widths = [32, 5, 4, 10, 40].enumerated().map { place, most in
+            min(most, rows.map { TextWidth.of($0[place]) }.max() ?? 0)
+        }
+        let links = [nil] + consumers.map { $0.channelDetails?.name.map { ObjectDetail.Link(opens: .channel($0)) } }
+        return rows.enumerated().map { row, cells in
+            let padded = zip(cells, widths).map { TextWidth.padRight(TextWidth.cutMiddle($0, $1), $1) }
+            return .row(padded.joined(separator: " "), row == 0 ? .dim : .text, links[row])
+        }
     }
 
-    private static let heads = ObjectDetail.Line.row(cells("CONSUMER", "PREF", "ACK", "USER", "CHANNEL"), .dim, nil)
-
-    private static func cells(
-        _ tag: String, _ prefetch: String, _ acks: String, _ user: String, _ place: String
-    ) -> String {
-        func left(_ text: String, _ width: Int) -> String {
-            TextWidth.padRight(TextWidth.cutMiddle(text, width), width)
-        }
-        return "\(left(tag, 24)) \(TextWidth.padLeft(prefetch, 5)) \(left(acks, 4)) \(left(user, 10)) \(place)"
+    private static func cells(_ consumer: ConsumerInfo) -> [String] {
+        let channel = consumer.channelDetails
+        let client = [
+            channel?.clientTitle, channel?.number.map { "(\($0))" }, consumer.active == false ? "waiting" : nil,
+        ]
+        return [
+            client.compactMap { $0 }.joined(separator: " "),
+            consumer.prefetchCount.map { $0 == 0 ? "∞" : Figures.count($0) } ?? Figures.notProvided,
+            consumer.ackRequired.map { $0 ? "yes" : "auto" } ?? Figures.notProvided,
+            channel?.user ?? Figures.notProvided, consumer.consumerTag,
+        ]
     }
 }
 

@@ -1,0 +1,48 @@
+/// What a client says of itself when it connects.
+public struct ClientName: Hashable, Sendable {
+    /// The name that the application gave to its connection.
+    public var given: String?
+    /// The library that it uses, such as "Bunny".
+    public var product: String?
+
+    /// Creates a name. An empty text counts as missing.
+    public init(given: String? = nil, product: String? = nil) {
+        self.given = given?.isEmpty == false ? given : nil
+        self.product = product?.isEmpty == false ? product : nil
+    }
+
+    /// Reads the properties of a connection. An MQTT client has a `client_id` instead of a `connection_name`.
+    public init(properties: [String: JSONValue]) {
+        self.init(
+            given: (properties["connection_name"] ?? properties["client_id"])?.stringValue,
+            product: properties["product"]?.stringValue)
+    }
+
+    /// The client for a person: its given name, else its product and address; nil if nothing is known.
+    public func title(at address: String?) -> String? {
+        let parts = given.map { [$0] } ?? [product, address].compactMap { $0 }
+        return parts.isEmpty ? nil : parts.joined(separator: " ")
+    }
+}
+
+extension ConnectionInfo {
+    /// What the client says of itself.
+    public var client: ClientName { ClientName(properties: clientProperties) }
+
+    /// The client's address and port.
+    public var address: String? { peerHost.flatMap { host in peerPort.map { "\(host):\($0)" } } }
+}
+
+extension ChannelDetails {
+    /// The client's address and port.
+    public var address: String? { peerHost.flatMap { host in peerPort.map { "\(host):\($0)" } } }
+}
+
+extension ChannelInfo {
+    /// The name of its connection.
+    public var connectionName: String? {
+        // A channel's name is "CONNECTION (NUMBER)".
+        connectionDetails?.connectionName ?? connectionDetails?.name
+            ?? name.lastIndex(of: "(").map { String(name[..<$0].dropLast()) }
+    }
+}

@@ -1,0 +1,69 @@
+import Management
+import Terminal
+import Testing
+
+@testable import Console
+@testable import Monitor
+
+/// The fixture with names and settings as long as real ones.
+private func monitorWithLongNames() -> MonitorState {
+    var monitor = Screens.monitor()
+    let client = "order-taker-deployment-7f9c6d5b48-x2kqp"
+    func rename(_ queue: inout QueueInfo) {
+        queue.arguments["x-dead-letter-routing-key"] = "payments.failed.after.the.third.attempt.eu"
+        for place in (queue.consumerDetails ?? []).indices {
+            queue.consumerDetails?[place].consumerTag = "amq.ctag-Zk3v0Qm8TqJ1aWc5xY7bHg"
+            queue.consumerDetails?[place].channelDetails?.client.given = client
+        }
+    }
+    if var page = monitor.queues.value {
+        for place in page.items.indices { rename(&page.items[place]) }
+        monitor.queues.value = page
+    }
+    if var queue = monitor.queue.value {
+        rename(&queue)
+        monitor.queue.value = queue
+    }
+    monitor.connections.value?.items[0].clientProperties["connection_name"] = .string(client)
+    monitor.connections.value?.items[0].clientProperties["information"] = "See https://pika.readthedocs.io/en/stable/"
+    monitor.channels.value?.items[0].connectionDetails?.client.given = client
+    monitor.exchanges.value?.items[4].name = "orders.unroute.for.the.european.customers"
+    monitor.detail.value?.outgoing[0].routingKey = "*.eu.new.priority.customers.with.accounts.#"
+    return monitor
+}
+
+extension ConsoleState {
+    /// The names and words between the tabs and the footer. A word that is cut counts as its two parts.
+    fileprivate var words: [Substring] {
+        lines.dropFirst(2).dropLast().flatMap { $0.split { $0 == " " || $0 == "…" || !$0.isASCII } }
+            .map { $0.drop { "[>".contains($0) }.prefix { $0 != "]" } }.filter { $0.contains(where: \.isLetter) }
+    }
+}
+
+@Test(
+    "a larger screen shows every name and word that 80×24 shows",
+    arguments: [Size(columns: 120, rows: 40), Size(columns: 160, rows: 48)])
+func largerScreenShowsMore(size: Size) throws {
+    // These only tell how to reach what a small screen hides.
+    let hints: Set<Substring> = ["tab:", "next", "section", "more", "and"]
+    for screen in Screens.all {
+        let states = try [Size(columns: 80, rows: 24), size].map { size in
+            var state = try Fixture.console(
+                columns: size.columns, rows: size.rows, monitor: monitorWithLongNames(), panel: screen.panel)
+            _ = state.press(screen.keys)
+            return state
+        }
+        // A dialog covers other parts of the panel on another screen.
+        guard states[0].dialog == nil else { continue }
+        let large = states[1].lines.joined(separator: "\n")
+        let missing = states[0].words.filter { !large.contains($0) && !hints.contains($0) }
+        #expect(missing.isEmpty, "\(screen.name):\n\(large)")
+    }
+}
+
+@Test("a wide screen gives its spare room to the texts that would be cut")
+func spareRoom() throws {
+    let monitor = Fixture.objects { $0.policies.value?[1].definition["dead-letter-exchange"] = "orders.dead.letters" }
+    let lines = try Fixture.console(columns: 160, rows: 48, monitor: monitor, panel: .policies).lines
+    #expect(lines[6].hasSuffix("dead-letter-exchange=orders.dead.letters max-length=100000 overflow=reject-publish"))
+}
