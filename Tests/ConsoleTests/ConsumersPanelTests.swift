@@ -35,16 +35,17 @@ struct ConsumersPanelTests {
         #expect(
             state.lines[3...7].map { $0.split(separator: " ").joined(separator: " ") } == [
                 "3 consumers", "QUEUE▲ TAG CLIENT CH ACK PREF UNACK NO ACK",
-                "mail mailer 10.0.4.17:50112 2 auto ∞ 0 -", "orders.eu eu-1 10.0.4.17:50112 1 manual 100 96 0.0s",
-                ">payments pay-2 10.0.4.19:50000 3 manual 10 10 >42s!",
+                "mail mailer order-taker 2 auto ∞ 0 -", "orders.eu eu-1 order-taker 1 manual 100 96 0.0s",
+                ">payments pay-2 Bunny 10.0.4.19:50000 3 manual 10 10 >42s!",
             ])
-        #expect(state.lines[19].hasPrefix(" pay-2: prefetch is full, no ack for at least 42s. Blocked until"))
+        #expect(state.lines[19].hasPrefix(" Bunny 10.0.4.19:50000: prefetch is full, no ack for at least 42s."))
     }
 
     @Test(
-        "a filter searches the queue, the tag and the client, or compares a field",
+        "a filter searches the columns and the client's address, or compares a field",
         arguments: [
-            ("orders", ["orders.eu"]), ("pay-2", ["payments"]), ("4.17", ["mail", "orders.eu"]), ("ack=auto", ["mail"]),
+            ("orders.", ["orders.eu"]), ("pay-2", ["payments"]), ("4.17", ["mail", "orders.eu"]),
+            ("ack=auto", ["mail"]),
             ("no-ack>30", ["payments"]), ("unacked>50", ["orders.eu"]),
         ])
     func filter(text: String, expected: [String]) throws {

@@ -165,7 +165,9 @@ struct ActionCheck {
     private mutating func checkConfirmation() {
         var mutation: Mutation?
         // The first exchange is the default exchange, which cannot be deleted.
-        for case .reread(_, let read) in press(after: action == .deleteExchange ? ["j", "j"] : []) { mutation = read }
+        for case .reread(_, let read) in press(
+            after: action == .deleteExchange ? ["j", "j"] : action == .closeConnection ? ["j"] : [])
+        { mutation = read }
         let queue = QueueID(vhost: "/", name: "invoices")
         switch action {
         case .purgeQueue: #expect(mutation == .purgeQueue(queue))

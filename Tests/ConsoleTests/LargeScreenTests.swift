@@ -36,7 +36,7 @@ extension ConsoleState {
     /// The names and words between the tabs and the footer. A word that is cut counts as its two parts.
     fileprivate var words: [Substring] {
         lines.dropFirst(2).dropLast().flatMap { $0.split { $0 == " " || $0 == "…" || !$0.isASCII } }
-            .map { $0.drop { "[>".contains($0) }.prefix { $0 != "]" } }.filter { $0.contains(where: \.isLetter) }
+            .map { $0.drop { "[>".contains($0) }.prefix { $0 != "]" } }.filter { $0.count(where: \.isLetter) > 1 }
     }
 }
 

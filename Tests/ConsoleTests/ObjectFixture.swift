@@ -147,7 +147,7 @@ extension Fixture {
         var stuck = channel(3, confirm: false, unacked: 10, unconfirmed: 0, rates: (0, 0, 0, 0))
         stuck.name = "10.0.4.19:50000 -> 10.0.1.2:5672 (3)"
         stuck.connectionDetails = ChannelDetails(peerHost: "10.0.4.19", peerPort: 50000)
-        stuck.connectionDetails?.client = ClientName(product: "Bunny")
+        stuck.connectionDetails?.client = ClientName(product: "Bunny for Ruby")
         stuck.user = "payments"
         stuck.prefetchCount = 10
         return stuck

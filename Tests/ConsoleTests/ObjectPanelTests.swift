@@ -64,23 +64,22 @@ func connectionsAt80() throws {
         state.lines[3...7].joined(separator: "\n") == """
              3 connections
              CONNECTION▲                   USER       STATE    CHAN  FROM/s    TO/s VHOST
-            >10.0.4.17:50112 order-taker   orders     running     2    178k     40k /
-             10.0.4.18:41000               invoices   blocked     1       –       – –
+            >10.0.4.18:41000               invoices   blocked     1       –       – –
+             order-taker                   orders     running     2    178k     40k /
              stub                          –          –           –       –       – –
             """)
 }
 
 @Test("channels at 80×24, the stuck one in plain words")
 func channelsAt80() throws {
-    var state = try open(.channels)
-    _ = state.press(["G"])
+    let state = try open(.channels)
     #expect(
         state.lines[3...7].joined(separator: "\n") == """
              3 channels
              CHANNEL▲                  USER      MD  PREF  UNACK UNCONF  PUB/s  CNF/s  ACK/s
-             10.0.4.17:50112 (1)       orders    C    100     96     37    820    818    818
-             10.0.4.17:50112 (2)       orders    -    100      0      -    360      -      0
-            >10.0.4.19:50000 (3)       payments  -     10     10      -      0      -      0
+            >Bunny 10.0.4.19:50000 (3) payments  -     10     10      -      0      -      0
+             order-taker (1)           orders    C    100     96     37    820    818    818
+             order-taker (2)           orders    -    100      0      -    360      -      0
             """)
     #expect(state.lines.contains { $0.contains("prefetch is full, no acks arrive") })
 }
@@ -246,13 +245,13 @@ func getting() throws {
 @Test("closing a connection from its channel asks with what is lost")
 func closing() throws {
     var state = try open(.channels)
-    guard case .reread(let ticket, let mutation)? = state.press(["x"]).first else {
+    guard case .reread(let ticket, let mutation)? = state.press(["j", "x"]).first else {
         Issue.record("nothing was read again")
         return
     }
     #expect(mutation == .closeConnection(Fixture.peer, reason: "closed by hand"))
     _ = state.update(.reread(ticket, .success(.closing(Fixture.connections[0]))), at: state.now)
-    #expect(state.lines.contains { $0.contains("The client of user orders loses 2 channels") })
+    #expect(state.lines.contains { $0.contains("order-taker (user orders) loses 2 channels") })
     #expect(performed(state.press([.tab, .enter])) == mutation)
 }
 

@@ -50,7 +50,7 @@ func unroutablePublisher(dropped: Double, returned: Double, fate: String) throws
     var state = try Fixture.console(columns: 120, rows: 40, monitor: monitor, panel: .overview)
     #expect(
         state.lines.contains { $0.hasSuffix("order-taker (2): publishes 12/s that reach no queue and are \(fate)") })
-    _ = state.press(["G", .enter])
+    _ = state.press(["j", .enter])
     #expect(state.list.opened == .channel(channel.name) && state.lines[3] == " channel order-taker (2)")
     _ = state.press([.enter])
     #expect(state.list.opened == .connection(Fixture.peer))

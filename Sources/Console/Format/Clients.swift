@@ -1,6 +1,15 @@
 import Management
 
-/// Every panel calls a client by the same name.
+extension ClientName {
+    /// What every panel calls a client: its given name, else its product and address; nil if nothing is known.
+    fileprivate func title(at address: String?) -> String? {
+        // "Pika Python Client Library" would push the address out of its column, and only the address is unique.
+        let word = product?.split(separator: " ").first.map(String.init)
+        let parts = given.map { [$0] } ?? [word, address].compactMap { $0 }
+        return parts.isEmpty ? nil : parts.joined(separator: " ")
+    }
+}
+
 extension ChannelDetails {
     /// The client's name, else its product and address.
     var clientTitle: String? { client.title(at: address ?? connectionName) }

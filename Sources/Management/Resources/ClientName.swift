@@ -17,12 +17,6 @@ public struct ClientName: Hashable, Sendable {
             given: (properties["connection_name"] ?? properties["client_id"])?.stringValue,
             product: properties["product"]?.stringValue)
     }
-
-    /// The client for a person: its given name, else its product and address; nil if nothing is known.
-    public func title(at address: String?) -> String? {
-        let parts = given.map { [$0] } ?? [product, address].compactMap { $0 }
-        return parts.isEmpty ? nil : parts.joined(separator: " ")
-    }
 }
 
 extension ConnectionInfo {

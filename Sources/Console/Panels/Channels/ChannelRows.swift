@@ -14,7 +14,7 @@ enum ChannelRows {
         .figure("CNF/s", 6, 3, "publisher confirms per second"),
         .figure("DLV/s", 6, 6, "deliveries per second"),
         .figure("ACK/s", 6, 4, "acknowledgements per second"),
-        .figure("UNRTE/s", 7, 3, "published messages per second that reach no queue"),
+        .figure("UNRTE/s", 7, 6, "published messages per second that reach no queue"),
         .figure("CONS", 4, 7, "consumers"),
         .text("ADDRESS", 21, 8, "the client's address and port"),
         .text("STATE", 8, 8, "the channel's state: running, idle, flow …"),

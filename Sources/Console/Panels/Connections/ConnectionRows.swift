@@ -10,11 +10,11 @@ enum ConnectionRows {
         .figure("CHAN", 4, 1, "open channels"),
         .figure("FROM/s", 7, 3, "bytes received from the client per second"),
         .figure("TO/s", 7, 4, "bytes sent to the client per second"),
-        .text("ADDRESS", 21, 5, "the client's address and port"),
+        .text("ADDRESS", 21, 6, "the client's address and port"),
         .text("VHOST", 8, 5, "the vhost it opened"),
         .text("PROTOCOL", 11, 7, "its protocol"),
         .text("TLS", 3, 8, "whether it is encrypted"),
-        .text("LIBRARY", 18, 6, "the library the client says it uses"),
+        .text("LIBRARY", 18, 7, "the library the client says it uses"),
         .text("NODE", 16, 9, "the node it is connected to"),
     ]
 

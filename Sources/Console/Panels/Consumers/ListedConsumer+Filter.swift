@@ -1,7 +1,8 @@
 import Management
 
 extension ListedConsumer: Filterable {
-    var filterName: String { id.name }
+    /// No column shows the address of a client that has a name.
+    var filterName: String { info.channelDetails?.address ?? info.consumerTag }
 
     static let filterFields: [FilterField<ListedConsumer>] = [
         .text("queue", "the queue's full name", \.info.queue?.name),

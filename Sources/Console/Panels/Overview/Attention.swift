@@ -13,6 +13,10 @@ struct Attention: Hashable, Sendable {
         var isStuck = false
         /// The object that Enter opens.
         var opens: ObjectRef
+
+        /// Its place in the list. A channel's messages may be lost, so it comes before queues that only wait.
+        fileprivate var rank: Int { isStuck ? 0 : role == .critical ? 1 : opens.panel == .channels ? 2 : Self.lastRank }
+        fileprivate static let lastRank = 3
     }
 
     var items: [Item] = []
@@ -48,9 +52,7 @@ struct Attention: Hashable, Sendable {
             let row = ChannelRows.row(channel)
             items.append(Item(sign: "!", text: row.words, role: .warning, opens: row.ref))
         }
-        items =
-            items.filter(\.isStuck) + items.filter { !$0.isStuck && $0.role == .critical }
-            + items.filter { !$0.isStuck && $0.role != .critical }
+        items = (0...Item.lastRank).flatMap { rank in items.filter { $0.rank == rank } }
     }
 }
 

@@ -24,10 +24,12 @@ extension ConsoleState {
 
     /// Requests the selected queue by itself once the selection rests: only that answer has its consumers.
     mutating func requestSelectedQueue() -> [Effect] {
-        let isResting = targetQueue == nil || list.opened != nil || now - selectedAt >= Self.restTime
-        guard targetQueue != requestedQueue, isResting else { return [] }
-        requestedQueue = targetQueue
-        return [.select(targetQueue)]
+        // The overview names the client that blocks the first stuck queue.
+        let wanted = panel == .overview ? queues.rows.first(where: \.isUrgent)?.ref.id : targetQueue
+        let isResting = wanted == nil || list.opened != nil || now - selectedAt >= Self.restTime
+        guard wanted != requestedQueue, isResting else { return [] }
+        requestedQueue = wanted
+        return [.select(wanted)]
     }
 
     private func readQueue(_ id: QueueID) -> QueueInfo? {
