@@ -1,7 +1,5 @@
 import Console
 import Foundation
-import Monitor
-import Moving
 import Terminal
 
 #if canImport(Glibc)
@@ -14,13 +12,7 @@ import Terminal
 
 /// Opens the console on endpoints and waits for its end; without a terminal, prints a snapshot instead.
 struct ConsoleSession {
-    let endpoints: [PollingClient.Endpoint]
-    let settings: ConsoleSettings
-    let interval: Duration
-    /// Moves messages; nil for a snapshot.
-    var mover: MessageMover?
-    /// Measures confirms for the Failover panel; nil without an AMQP address.
-    var probe: CanaryProbe?
+    let broker: ConsoleBroker
 
     /// The default size of a snapshot.
     static let snapshotSize = Size(columns: 120, rows: 40)
@@ -32,11 +24,8 @@ struct ConsoleSession {
         }
         let environment = ProcessInfo.processInfo.environment
         let log = ActionLog.standard(environment: environment)
-        let end = try await onItsOwnThread { [endpoints, settings, interval, probe, mover] in
-            try ConsoleRunner(
-                endpoints: endpoints, settings: settings,
-                options: ConsoleOptions(actionLog: log, interval: interval, probe: probe, mover: mover)
-            ).run()
+        let end = try await onItsOwnThread { [broker] in
+            try ConsoleRunner(broker: broker, options: ConsoleOptions(actionLog: log)).run()
         }
         switch end {
         case .quit:
@@ -69,7 +58,7 @@ struct ConsoleSession {
 
     func snapshot(at size: Size, panel: Panel) async throws -> Snapshot {
         do {
-            return try await Snapshot.take(from: endpoints, settings: settings, size: size, panel: panel)
+            return try await Snapshot.take(from: broker.endpoints, settings: broker.settings, size: size, panel: panel)
         } catch {
             throw error.failure
         }

@@ -34,11 +34,10 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         var endpoint = running.endpoint
         endpoint.onPurge = { _, queue in workload.purged(queue) }
         let traffic = Task { await workload.run() }
-        let end = await Result(
-            ConsoleSession(
-                endpoints: [endpoint], settings: settings, interval: display.interval ?? .seconds(1),
-                mover: try running.mover()
-            ).run)
+        let embedded = ConsoleBroker(
+            endpoints: [endpoint], settings: settings, interval: display.interval ?? .seconds(1),
+            mover: try running.mover())
+        let end = await Result(ConsoleSession(broker: embedded).run)
         traffic.cancel()
         await traffic.value
         try await running.stop()

@@ -55,7 +55,7 @@ struct SnapshotCommand: AsyncParsableCommand {
         }
         let endpoints = target.endpoints
         let session = ConsoleSession(
-            endpoints: endpoints, settings: try DisplayOptions.parse([]).settings(), interval: .seconds(1))
+            broker: ConsoleBroker(endpoints: endpoints, settings: try DisplayOptions.parse([]).settings()))
         let taken = await Result { try await session.snapshot(at: size, panel: panel) }
         for endpoint in endpoints { await endpoint.shutdown() }
         let snapshot = try taken.get()

@@ -34,13 +34,11 @@ struct WarrenCommand: AsyncParsableCommand, ConsoleHost {
             let probe = target.amqp.named.isEmpty ? nil : CanaryProbe(addresses: target.amqp.named)
             settings.canary = probe.map { _ in CanaryProbe.name() }
             let interval = display.interval ?? target.context?.refresh ?? .seconds(1)
-            let end = await Result(
-                ConsoleSession(
-                    endpoints: target.endpoints, settings: settings, interval: interval,
-                    mover: MessageMover(
-                        fallback: ShovelMover(endpoints: target.endpoints), addresses: target.amqp.find),
-                    probe: probe
-                ).run)
+            let broker = ConsoleBroker(
+                endpoints: target.endpoints, settings: settings, interval: interval,
+                mover: MessageMover(fallback: ShovelMover(endpoints: target.endpoints), addresses: target.amqp.find),
+                probe: probe)
+            let end = await Result(ConsoleSession(broker: broker).run)
             for endpoint in target.endpoints { await endpoint.shutdown() }
             return try end.get()
         }
@@ -50,11 +48,10 @@ struct WarrenCommand: AsyncParsableCommand, ConsoleHost {
         let running = try await ConsoleSession.beforeScreen(isEphemeral: broker.data == nil) {
             try await broker.start(defaultPort: 5672, tls: broker.tls.load(log), log: log)
         }
-        let end = await Result(
-            ConsoleSession(
-                endpoints: [running.endpoint], settings: settings, interval: display.interval ?? .seconds(1),
-                mover: try running.mover()
-            ).run)
+        let embedded = ConsoleBroker(
+            endpoints: [running.endpoint], settings: settings, interval: display.interval ?? .seconds(1),
+            mover: try running.mover())
+        let end = await Result(ConsoleSession(broker: embedded).run)
         try await running.stop()
         try end.get()
     }

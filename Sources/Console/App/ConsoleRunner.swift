@@ -1,6 +1,6 @@
 import Foundation
 import Management
-public import Monitor
+import Monitor
 public import Terminal
 
 /// Runs the console on a terminal: the only part with side effects.
@@ -12,8 +12,8 @@ public import Terminal
 /// Screen.blockSignals()                    // first thing in the program
 /// let themes = try ThemeLibrary(wanted: nil, environment: environment)
 /// let log = ActionLog.standard(environment: environment)
-/// let runner = ConsoleRunner(
-///     endpoints: [endpoint], settings: ConsoleSettings(themes: themes), options: ConsoleOptions(actionLog: log))
+/// let broker = ConsoleBroker(endpoints: [endpoint], settings: ConsoleSettings(themes: themes))
+/// let runner = ConsoleRunner(broker: broker, options: ConsoleOptions(actionLog: log))
 /// let end = try runner.run()
 /// ```
 public struct ConsoleRunner {
@@ -25,18 +25,12 @@ public struct ConsoleRunner {
         case signal(Int32)
     }
 
-    /// How long to wait for running changes when quitting.
-    private static let changeWait: Duration = .seconds(2)
-
-    private let endpoints: [PollingClient.Endpoint]
-    private let settings: ConsoleSettings
+    private let broker: ConsoleBroker
     private let options: ConsoleOptions
 
-    /// A console on endpoints, of which the first that answers is used. There must be at least one.
-    public init(endpoints: [PollingClient.Endpoint], settings: ConsoleSettings, options: ConsoleOptions) {
-        precondition(!endpoints.isEmpty, "a console needs an endpoint")
-        self.endpoints = endpoints
-        self.settings = settings
+    /// A console on a broker.
+    public init(broker: ConsoleBroker, options: ConsoleOptions) {
+        self.broker = broker
         self.options = options
     }
 
@@ -44,25 +38,10 @@ public struct ConsoleRunner {
     /// ``Screen/blockSignals()`` must have been called before any thread started. Blocks the calling thread.
     public func run() throws(ScreenError) -> End {
         let waker = try Waker()
-        let mailbox = Mailbox(waker: waker)
-        let client = PollingClient(
-            endpoints: endpoints, interval: options.interval, visible: Panel.overview.resources,
-            queues: settings.queues
-        ) {
-            mailbox.post(.monitor($0))
-        }
         let screen = try Screen(options: Screen.Options(logPath: options.outputLog, hasMouse: true), waker: waker)
         defer { screen.close() }
-        let monitor = MonitorState(endpoints: endpoints.map(\.address), queues: settings.queues)
-        var state = ConsoleState(settings: settings, monitor: monitor, size: screen.size, panel: options.panel)
-        state.glyphs = screen.glyphs
-        if let event = interruptedMoves() { _ = state.update(event, at: client.now) }
-        let polling = Task { await client.run() }
-        defer { polling.cancel() }
-        var session = Session(
-            screen: screen, client: client, mailbox: mailbox, actionLog: options.actionLog, probe: options.probe,
-            mover: options.mover)
-        return session.run(&state, changeWait: Self.changeWait)
+        let loop = ConsoleLoop(broker, screen: screen, waker: waker, options: options)
+        return loop.run(after: interruptedMoves())
     }
 }
 
@@ -78,50 +57,21 @@ extension ConsoleRunner {
     }
 }
 
-/// One run: the loop and the effects.
-private struct Session {
+/// Carries out the effects of one broker's state, on that broker.
+struct Session {
     let screen: Screen
+    let broker: ConsoleBroker
     let client: PollingClient
     let mailbox: Mailbox
     let actionLog: ActionLog
-    let probe: (any ConfirmProbing)?
-    let mover: (any MessageMoving)?
     /// The running move. If cancelled, it ends cleanly.
     var move: Task<Void, Never>?
     /// Number of changes that were sent and have not ended.
     var pendingChanges = 0
+    var hasQuit = false
 
-    mutating func run(_ state: inout ConsoleState, changeWait: Duration) -> ConsoleRunner.End {
-        screen.draw(state.render(screen.size))
-        while true {
-            let timeout = max(.zero, state.nextTick - client.now)
-            for event in screen.events(timeout: timeout) {
-                if let end = take(event, &state) {
-                    finish(&state, changeWait: changeWait)
-                    return end
-                }
-            }
-            for event in mailbox.drain() { update(&state, event) }
-            update(&state, .tick)
-            screen.draw(state.render(screen.size))
-        }
-    }
-
-    private var hasQuit = false
-
-    init(
-        screen: Screen, client: PollingClient, mailbox: Mailbox, actionLog: ActionLog, probe: (any ConfirmProbing)?,
-        mover: (any MessageMoving)?
-    ) {
-        self.probe = probe
-        self.mover = mover
-        self.screen = screen
-        self.client = client
-        self.mailbox = mailbox
-        self.actionLog = actionLog
-    }
-
-    private mutating func take(_ event: InputEvent, _ state: inout ConsoleState) -> ConsoleRunner.End? {
+    /// Handles an input. Returns how the console ends; nil if it goes on.
+    mutating func take(_ event: InputEvent, _ state: inout ConsoleState) -> ConsoleRunner.End? {
         switch event {
         case .key(let key): update(&state, .key(key))
         case .paste(let text): update(&state, .paste(text))
@@ -134,7 +84,7 @@ private struct Session {
         return hasQuit ? .quit : nil
     }
 
-    private mutating func update(_ state: inout ConsoleState, _ event: ConsoleEvent) {
+    mutating func update(_ state: inout ConsoleState, _ event: ConsoleEvent) {
         if case .performed = event { pendingChanges -= 1 }
         for effect in state.update(event, at: client.now) { run(effect, &state) }
     }
@@ -191,7 +141,8 @@ private struct Session {
     private func perform(_ mutation: Mutation, shownAs address: String) -> Task<Void, Never>? {
         let (endpoint, mailbox, log) = (client.endpoint, mailbox, actionLog)
         let context = Mutation.Context(
-            endpoint: endpoint, monitor: client, probe: probe, mover: mover, report: { mailbox.post(.moving($0)) })
+            endpoint: endpoint, monitor: client, probe: broker.probe, mover: broker.mover,
+            report: { mailbox.post(.moving($0)) })
         guard endpoint.address == address else {
             let reason = "the console has switched to another endpoint"
             mailbox.post(.performed(mutation, .failure(.notBegun("the change", reason: reason))))
@@ -217,11 +168,8 @@ private struct Session {
         }
     }
 
-    /// How long to wait for a move: if messages it has sent are not confirmed, they remain in both places.
-    private static let moveWait: Duration = .seconds(10)
-
-    /// Waits a short time for running changes, so that their results are logged.
-    private mutating func finish(_ state: inout ConsoleState, changeWait: Duration) {
+    /// Stops the work on the broker, before the console ends. Changes that run still answer.
+    mutating func stop(_ state: inout ConsoleState) {
         if let canary = state.end() {
             // Stopping the probe deletes its queue.
             pendingChanges += 1
@@ -232,11 +180,5 @@ private struct Session {
             }
         }
         move?.cancel()
-        let deadline = client.now + (state.moving == nil ? changeWait : Self.moveWait)
-        while pendingChanges > 0, client.now < deadline {
-            screen.draw(state.render(screen.size))
-            _ = screen.events(timeout: deadline - client.now)
-            for event in mailbox.drain() { update(&state, event) }
-        }
     }
 }

@@ -1,0 +1,30 @@
+public import Management
+public import Monitor
+
+/// Everything that belongs to one broker: how the console reaches it, and what the console may do there.
+public struct ConsoleBroker: Sendable {
+    /// Its management endpoints, of which the first that answers is used; never empty.
+    public let endpoints: [PollingClient.Endpoint]
+    /// What the console starts with on this broker, such as its lock.
+    public var settings: ConsoleSettings
+    /// How often to refresh.
+    public var interval: Duration
+    /// Moves messages over AMQP.
+    public var mover: (any MessageMoving)?
+    /// Measures confirms over AMQP; nil if no address is known (``ConsoleSettings/canary``).
+    public var probe: (any ConfirmProbing)?
+
+    /// A broker with at least one endpoint.
+    public init(
+        endpoints: [PollingClient.Endpoint], settings: ConsoleSettings,
+        interval: Duration = PollingLimits.defaultInterval, mover: (any MessageMoving)? = nil,
+        probe: (any ConfirmProbing)? = nil
+    ) {
+        precondition(!endpoints.isEmpty, "a console needs an endpoint")
+        self.endpoints = endpoints
+        self.settings = settings
+        self.interval = interval
+        self.mover = mover
+        self.probe = probe
+    }
+}
