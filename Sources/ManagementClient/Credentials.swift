@@ -4,7 +4,7 @@
     import Foundation
 #endif
 
-/// A user name and password. Printing or dumping them does not show the password.
+/// A user name and password, or a token. Printing or dumping them shows neither password nor token.
 public struct Credentials: Hashable, Sendable {
     /// The environment variable the user's name is taken from.
     public static let userVariable = "WARREN_USER"
@@ -15,6 +15,14 @@ public struct Credentials: Hashable, Sendable {
     public var user: String
     /// The password.
     public var password: String
+    /// The token that is sent instead of user and password.
+    public private(set) var token: BearerToken?
+
+    /// A login with a token. The broker takes the user from the token.
+    public init(token: BearerToken) {
+        self.init(user: "", password: "")
+        self.token = token
+    }
 
     /// A user and password.
     public init(user: String, password: String) {

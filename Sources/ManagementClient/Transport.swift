@@ -35,7 +35,7 @@ struct Transport: Sendable {
 
     let limits: RemoteLimits
     private let url: EndpointURL
-    private let authorization: String
+    private let credentials: Credentials
     private let pool: NIOLoopBoundBox<ConnectionPool>
 
     var address: String { url.address }
@@ -47,7 +47,7 @@ struct Transport: Sendable {
     ) {
         self.url = url
         self.limits = limits
-        authorization = credentials.authorization
+        self.credentials = credentials
         var tls = tls
         tls.applicationProtocols = ["http/1.1"]
         let target = HTTPConnection.Target(
@@ -74,17 +74,31 @@ struct Transport: Sendable {
 
     /// Sends a request and returns a reply of status 2xx; everything else is an error.
     func perform(_ request: Request) async throws(EndpointError) -> Reply {
-        let reply = try await exchange(request)
+        let reply = try await authorizedExchange(request)
         guard (200..<300).contains(reply.status) else { throw failure(of: request, reply) }
         return reply
     }
 
     // MARK: Exchange
 
-    private func exchange(_ request: Request) async throws(EndpointError) -> Reply {
+    /// Sends a request with the login. If the broker refuses a token, the request is sent once more with a new one: the
+    /// broker has not carried it out.
+    private func authorizedExchange(_ request: Request) async throws(EndpointError) -> Reply {
+        guard let token = credentials.token else { return try await exchange(request, credentials.authorization) }
+        let sent = try await token.value()
+        // RFC 6750 §2.1.
+        let reply = try await exchange(request, "Bearer " + sent)
+        guard reply.status == 401, failure(of: request, reply) == .unauthorized(address),
+            let other = try await token.replacing(sent)
+        else { return reply }
+        return try await exchange(request, "Bearer " + other)
+    }
+
+    private func exchange(_ request: Request, _ authorization: String) async throws(EndpointError) -> Reply {
         let loop = pool.eventLoop
         let exchange = HTTPExchange(
-            head: head(of: request), body: request.body, largestReply: limits.largestReply, reply: loop.makePromise())
+            head: head(of: request, authorization), body: request.body, largestReply: limits.largestReply,
+            reply: loop.makePromise())
         let timer = loop.scheduleTask(in: TimeAmount(limits.requestTimeout)) {
             exchange.reply.fail(ExchangeError.timedOut)
         }
@@ -101,7 +115,7 @@ struct Transport: Sendable {
         }
     }
 
-    private func head(of request: Request) -> HTTPRequestHead {
+    private func head(of request: Request, _ authorization: String) -> HTTPRequestHead {
         // No Accept: RabbitMQ answers 406 to one on requests that have no reply body.
         var headers: HTTPHeaders = ["Host": url.authority, "Authorization": authorization, "User-Agent": "warren"]
         for (name, value) in request.headers {
