@@ -31,6 +31,17 @@ import Testing
         return asked
     }
 
+    @Test("a resting poller requests nothing, not even of a lost endpoint, and goes on at once afterwards")
+    func resting() {
+        var (poller, actions) = connected(Self.rabbit)
+        #expect(poller.rest(true, at: .zero).isEmpty)
+        #expect(
+            poller.finish(actions.fetches[0].id, .failed(.unreachable("mq", reason: "gone")), at: .seconds(1)).isEmpty)
+        #expect(poller.wake(at: .seconds(60)).isEmpty && poller.refresh(at: .seconds(60)).isEmpty)
+        actions = poller.rest(false, at: .seconds(61))
+        #expect(actions.fetches.map(\.resource) == [.capabilities])
+    }
+
     @Test("what is visible is asked for first, and never more than two requests are in flight")
     func visibleFirst() {
         var (poller, actions) = connected(Self.embedded, visible: [.queues, .nodes])

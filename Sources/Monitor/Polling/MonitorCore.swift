@@ -15,6 +15,7 @@ struct MonitorCore: Sendable {
         case probed(ProbeReport, at: Duration)
         case refresh
         case pause(Bool)
+        case rest(Bool)
         case setInterval(Duration)
         case finished(Poller.Request.ID, Result<Answer, EndpointError>)
     }
@@ -66,6 +67,7 @@ struct MonitorCore: Sendable {
         case .show(let kinds): return poller.show(kinds, at: now)
         case .refresh: return poller.refresh(at: now)
         case .pause(let paused): return poller.pause(paused, at: now)
+        case .rest(let resting): return poller.rest(resting, at: now)
         case .setInterval(let interval): return poller.setInterval(interval, at: now)
         case .list(let request):
             sortLoadedQueues(for: request)

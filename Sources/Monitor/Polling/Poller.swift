@@ -67,6 +67,8 @@ public struct Poller: Sendable {
     public private(set) var capabilities: EndpointCapabilities?
     /// Whether refreshing is paused.
     public private(set) var isPaused = false
+    /// Whether it requests nothing at all, because the console shows another broker.
+    public private(set) var isResting = false
     /// The interval asked for.
     public private(set) var interval: Duration
     /// The resources on the screen.
@@ -173,6 +175,12 @@ public struct Poller: Sendable {
         return dispatch(at: now)
     }
 
+    /// Stops or resumes all requests, also the attempts to reach a lost endpoint. The answers grow stale meanwhile.
+    public mutating func rest(_ resting: Bool, at now: Duration) -> [Action] {
+        isResting = resting
+        return dispatch(at: now)
+    }
+
     /// Changes the interval, limited to its allowed range.
     public mutating func setInterval(_ interval: Duration, at now: Duration) -> [Action] {
         self.interval = min(max(interval, PollingLimits.shortestInterval), PollingLimits.longestInterval)
@@ -272,6 +280,7 @@ public struct Poller: Sendable {
 
     /// Starts the requests that are due, up to the limit in flight, and schedules the next wake-up.
     private mutating func dispatch(at now: Duration) -> [Action] {
+        if isResting { return [] }
         var actions: [Action] = []
         for kind in order {
             // A hidden resource is requested only if nothing else is in flight, so that it never delays a visible one.

@@ -96,6 +96,9 @@ public final class PollingClient: Sendable {
     /// Stops or resumes refreshing.
     public func pause(_ paused: Bool) { send.yield(.pause(paused)) }
 
+    /// Stops or resumes all requests, while the console shows another broker.
+    public func rest(_ resting: Bool) { send.yield(.rest(resting)) }
+
     /// Changes the refresh interval, limited to its allowed range (``PollingLimits``).
     public func setInterval(_ interval: Duration) { send.yield(.setInterval(interval)) }
 

@@ -1,0 +1,78 @@
+public import Management
+
+/// The figures of one broker that fit on a line.
+public struct BrokerGlance: Sendable {
+    /// The address of the endpoint that answered.
+    public var endpoint: String
+    /// What the broker is.
+    public var capabilities: EndpointCapabilities
+    /// Its totals and rates.
+    public var overview: Overview
+    /// Its nodes; nil if this user may not see them.
+    public var nodes: [NodeInfo]?
+
+    /// A glance from its parts.
+    public init(endpoint: String, capabilities: EndpointCapabilities, overview: Overview, nodes: [NodeInfo]?) {
+        self.endpoint = endpoint
+        self.capabilities = capabilities
+        self.overview = overview
+        self.nodes = nodes
+    }
+}
+
+/// Takes one glance after another at a broker. Unlike ``PollingClient`` it asks for no list of queues, so a glance at a
+/// big broker stays cheap.
+public struct GlanceReader: Sendable {
+    /// The time between two glances at a broker that answers fast.
+    public static let interval = PollingLimits.shortestRemoteListInterval
+
+    /// The endpoint that answered last: it is asked first.
+    private var place = 0
+    /// For the rates of a broker that gives only counters.
+    private var history = History()
+    /// How long the broker took for the figures of the last glance, without the login.
+    private var replyTime = Duration.zero
+    private let origin = ContinuousClock.now
+
+    /// A reader that has asked nothing yet.
+    public init() {}
+
+    /// Asks the first endpoint that answers. Throws the error of the last one if none does.
+    public mutating func read(_ endpoints: [PollingClient.Endpoint]) async throws(EndpointError) -> BrokerGlance {
+        var failure = EndpointError.unreachable("the broker", reason: "no address is known")
+        for _ in endpoints {
+            do throws(EndpointError) {
+                return try await read(from: endpoints[place % endpoints.count])
+            } catch let error where error.isUnanswered {
+                failure = error
+                place = (place + 1) % endpoints.count
+            }
+        }
+        throw failure
+    }
+
+    /// How long to wait after a glance. A slow broker is asked less often, and so is one that refuses
+    /// the user: fast attempts could lock the account.
+    public func pause(after result: Result<BrokerGlance, EndpointError>) -> Duration {
+        switch result {
+        case .success:
+            min(max(Self.interval, replyTime * PollingLimits.remoteListReplyShare), PollingLimits.longestInterval)
+        case .failure(let error): error.isUnanswered ? Self.interval : PollingLimits.refusedRetry
+        }
+    }
+
+    private mutating func read(from endpoint: PollingClient.Endpoint) async throws(EndpointError) -> BrokerGlance {
+        let capabilities = try await endpoint.capabilities()
+        let start = ContinuousClock.now
+        defer { replyTime = .now - start }
+        let overview = history.record(try await endpoint.overview(), at: origin.duration(to: .now))
+        var glance = BrokerGlance(
+            endpoint: endpoint.address, capabilities: capabilities, overview: overview, nodes: nil)
+        do throws(EndpointError) {
+            glance.nodes = try await endpoint.nodes()
+        } catch .forbidden {
+            // Without the tag 'monitoring' the user still sees the totals.
+        }
+        return glance
+    }
+}
