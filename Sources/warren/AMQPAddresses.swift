@@ -19,11 +19,23 @@ struct AMQPAddresses: Sendable {
     /// The files for the management API, which serve for AMQP too.
     let tls: ClientTLSFiles
 
-    /// The addresses that the user gave, or else that of the first endpoint that answers.
+    /// The addresses that the user gave, or else that of the first endpoint that answers. Ask again for each connection:
+    /// a token in them expires.
     func find() async throws(EndpointError) -> [AMQPURI] {
-        guard named.isEmpty else { return named }
+        let token = places.first?.credentials.token
+        guard named.isEmpty || token != nil else { return named }
         let (place, overview) = try await RemoteEndpoint.firstOverview(of: places.map(\.endpoint))
-        return [try address(at: places[place], in: overview)]
+        let addresses = named.isEmpty ? [try address(at: places[place], in: overview)] : named
+        guard let token else { return addresses }
+        // RabbitMQ takes the token as the password and ignores the name (https://www.rabbitmq.com/docs/oauth2). A move
+        // compares the name with the `user-id` of messages, so it must be that of the token's user.
+        let user = try await places[place].endpoint.capabilities().user?.name ?? ""
+        let password = try await token.value()
+        return addresses.map { address in
+            var address = address
+            if address.user.isEmpty { (address.user, address.password) = (user, password) }
+            return address
+        }
     }
 
     private func address(at place: Place, in overview: Overview) throws(EndpointError) -> AMQPURI {

@@ -5,14 +5,20 @@ import Monitor
 
 /// Adapts the probe of `Drills` to the monitor's protocol: it measures confirms of a broker that does not record them.
 struct CanaryProbe: ConfirmProbing {
-    /// The AMQP addresses that it may publish through.
-    let addresses: [AMQPURI]
+    /// Finds the AMQP addresses that it may publish through.
+    let addresses: @Sendable () async throws(EndpointError) -> [AMQPURI]
 
     /// A unique name for the canary queue.
     static func name() -> String { ProbeReport.canaryPrefix + "\(String(UInt32.random(in: .min ... .max), radix: 36))" }
 
     func run(_ queue: QueueID, report: @escaping @Sendable (ProbeReport) -> Void) async {
-        let addresses = addresses.map { address in
+        let found: [AMQPURI]
+        do throws(EndpointError) {
+            found = try await addresses()
+        } catch {
+            return report(.failed(error.message))
+        }
+        let addresses = found.map { address in
             var address = address
             address.virtualHost = queue.vhost
             return address

@@ -12,7 +12,9 @@ import Terminal
 
 /// Opens the console on endpoints and waits for its end; without a terminal, prints a snapshot instead.
 struct ConsoleSession {
+    /// The broker that it starts on.
     let broker: ConsoleBroker
+    let display: DisplayOptions
 
     /// The default size of a snapshot.
     static let snapshotSize = Size(columns: 120, rows: 40)
@@ -24,8 +26,10 @@ struct ConsoleSession {
         }
         let environment = ProcessInfo.processInfo.environment
         let log = ActionLog.standard(environment: environment)
-        let end = try await onItsOwnThread { [broker] in
-            try ConsoleRunner(broker: broker, options: ConsoleOptions(actionLog: log)).run()
+        var contexts = KnownContexts(display)
+        let first = contexts.add(first: broker)
+        let end = try await onItsOwnThread { [contexts] in
+            try ConsoleRunner(broker: first, options: ConsoleOptions(actionLog: log), open: contexts.open).run()
         }
         switch end {
         case .quit:

@@ -20,6 +20,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
     func run() async throws {
         var settings = try display.settings(label: broker.data == nil ? "demo, ephemeral" : "demo")
         settings.hasTour = true
+        settings.isEmbedded = true
         var broker = broker
         broker.nodes = broker.nodes ?? 3
         broker.faults = broker.nodeCount > 1
@@ -37,7 +38,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         let embedded = ConsoleBroker(
             endpoints: [endpoint], settings: settings, interval: display.interval ?? .seconds(1),
             mover: try running.mover())
-        let end = await Result(ConsoleSession(broker: embedded).run)
+        let end = await Result(ConsoleSession(broker: embedded, display: display).run)
         traffic.cancel()
         await traffic.value
         try await running.stop()

@@ -1,4 +1,3 @@
-import AMQPClient
 import ArgumentParser
 import Console
 import Foundation
@@ -40,8 +39,6 @@ struct EndpointOptions: ParsableArguments {
     @Option(help: ArgumentHelp("The private key of --certfile.", valueName: "file"))
     var keyfile: String?
 
-    private var tls: ClientTLSFiles { ClientTLSFiles(authorities: cacertfile, certificate: certfile, key: keyfile) }
-
     @Option(
         help: ArgumentHelp(
             "A context of config.yaml: its URLs, user, password and limits.", valueName: "name"))
@@ -54,97 +51,31 @@ struct EndpointOptions: ParsableArguments {
         if (certfile == nil) != (keyfile == nil) { throw ValidationError("--certfile and --keyfile belong together") }
     }
 
-    /// The endpoints with the settings that belong to them.
-    struct Target {
-        var endpoints: [RemoteEndpoint]
-        var context: Context?
-        var lock: Lock
-        /// The AMQP addresses through which messages are moved.
-        var amqp: AMQPAddresses
-    }
-
-    /// The AMQP addresses given by option, or else by the context. An address without a user gets that of the
-    /// management API.
-    private func namedAddresses(
-        _ context: Context?, _ credentials: Credentials?, allowsInsecure: Bool
-    ) throws -> [AMQPURI] {
-        let texts = amqpAddresses.isEmpty ? context?.amqpURLs ?? [] : amqpAddresses
-        let option = amqpAddresses.isEmpty ? "--context" : "--amqp"
-        var addresses: [AMQPURI] = []
-        do throws(ClientError) {
-            for text in texts {
-                guard let credentials else {
-                    addresses.append(try AMQPURI(text))
-                    continue
-                }
-                addresses.append(try AMQPURI(text, user: credentials.user, password: credentials.password))
-            }
-        } catch {
-            throw Failure("\(option): \(error)", .usage)
-        }
-        // Do not send the password unencrypted to another machine.
-        if !allowsInsecure, let open = addresses.first(where: { $0.tls == nil && !EndpointURL.isLoopback($0.host) }) {
-            throw Failure(
-                "\(option): \(open) is not encrypted, which would show the password to the network; use amqps, or allow it "
-                    + "with --insecure", .usage)
-        }
-        return addresses.map { $0.using(tls) }
-    }
-
-    /// The broker to connect to; nil if none is given.
-    func target() throws -> Target? {
+    /// The broker to connect to; nil if none is given. A password command may ask at the terminal.
+    func target() throws -> RemoteTarget? {
         let environment = ProcessInfo.processInfo.environment
-        guard let name = context else {
-            guard !addresses.isEmpty else { return nil }
-            return try target(addresses, context: nil, environment: environment)
-        }
-        let found: Context
+        var found: Context?
         do throws(FileError) {
-            found = try ContextFile.load(path: nil, environment: environment).context(named: name)
+            if let context { found = try ContextFile.load(path: nil, environment: environment).context(named: context) }
         } catch {
             throw Failure("--context: \(error)", .usage)
         }
-        return try target(found.urls, context: found, environment: environment)
-    }
-
-    private func target(
-        _ addresses: [String], context: Context?, environment: [String: String]
-    ) throws -> Target {
-        var environment = environment
-        do throws(PasswordError) {
-            if let user = context?.user { environment[Credentials.userVariable] = user }
-            if let password = try context?.password?.read(environment: environment) {
-                environment[Credentials.passwordVariable] = password
-            }
+        guard found != nil || !addresses.isEmpty else { return nil }
+        do {
+            var plan = RemoteTarget.Plan(found, environment: environment)
+            if found == nil { plan.urls = addresses }
+            if !amqpAddresses.isEmpty { (plan.amqpURLs, plan.amqpName) = (amqpAddresses, "--amqp") }
+            plan.allowsInsecure = plan.allowsInsecure || insecure
+            if let cacertfile { plan.tls.authorities = cacertfile }
+            if let certfile { (plan.tls.certificate, plan.tls.key) = (certfile, keyfile) }
+            plan.password = try found?.password?.read(environment: environment)
+            plan.firstToken = try found?.token?.read(.token, environment: environment)
+            return try RemoteTarget(plan)
+        } catch let failure as Failure {
+            throw failure
         } catch {
-            throw Failure("--context \(context?.name ?? ""): \(error)", .usage)
+            throw Failure("\(context.map { "--context \($0)" } ?? "--connect"): \(error)", .usage)
         }
-        let allowsInsecure = insecure || context?.isInsecure == true
-        var isLoopback = true
-        var host = ""
-        let places = try addresses.map { text in
-            do {
-                let url = try EndpointURL(text)
-                isLoopback = isLoopback && url.isLoopback
-                if host.isEmpty { host = url.host }
-                if url.hasPassword {
-                    Main.standardError(
-                        "warren: the password in the URL of \(url.address) shows in process lists; "
-                            + "set \(Credentials.passwordVariable) instead")
-                }
-                let credentials = try Credentials(for: url, environment: environment)
-                let endpoint = try RemoteEndpoint(
-                    url, credentials: credentials, allowInsecure: allowsInsecure, tls: tls)
-                return AMQPAddresses.Place(endpoint: endpoint, url: url, credentials: credentials)
-            } catch {
-                throw Failure("\(context == nil ? "--connect" : "--context"): \(error)", .usage)
-            }
-        }
-        let lock = Lock(name: context?.name ?? host, isLoopback: isLoopback, locked: context?.isLocked)
-        let named = try namedAddresses(context, places.first?.credentials, allowsInsecure: allowsInsecure)
-        return Target(
-            endpoints: places.map(\.endpoint), context: context, lock: lock,
-            amqp: AMQPAddresses(named: named, places: places, allowsInsecure: allowsInsecure, tls: tls))
     }
 }
 

@@ -15,7 +15,8 @@ struct SnapshotCommand: AsyncParsableCommand {
         abstract: "Print one look at a broker and exit.",
         discussion: """
             It prints what --panel names and nothing else: as text the panel, as JSON its objects in the field names of RabbitMQ's \
-            HTTP API. Where the broker refuses or fails to give them, nothing is printed, and the exit code is 77 or 69.
+            HTTP API. Where the broker refuses or fails to give them, nothing is printed, and the exit code is 77 or 69. \
+            --panel contexts prints one line for each context of config.yaml, also for those that fail.
             """)
 
     @OptionGroup var remote: EndpointOptions
@@ -50,18 +51,34 @@ struct SnapshotCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        guard let target = try remote.target() else {
-            throw Failure("snapshot needs --connect URL or --context NAME: a broker of its own would be empty", .usage)
-        }
-        let endpoints = target.endpoints
-        let session = ConsoleSession(
-            broker: ConsoleBroker(endpoints: endpoints, settings: try DisplayOptions.parse([]).settings()))
-        let taken = await Result { try await session.snapshot(at: size, panel: panel) }
-        for endpoint in endpoints { await endpoint.shutdown() }
-        let snapshot = try taken.get()
+        let display = try DisplayOptions.parse([])
+        let snapshot = try await panel == .contexts ? board(display) : ofOneBroker(display)
         switch format {
         case .text: print(snapshot.text)
         case .json: print(try SnapshotDocument(snapshot.monitor, panel: panel).json())
         }
+    }
+
+    private func ofOneBroker(_ display: DisplayOptions) async throws -> Snapshot {
+        guard let target = try remote.target() else {
+            throw Failure("snapshot needs --connect URL or --context NAME: a broker of its own would be empty", .usage)
+        }
+        var settings = try display.settings()
+        settings.context = target.context.map(ContextLabel.init)
+        let session = ConsoleSession(
+            broker: ConsoleBroker(endpoints: target.endpoints, settings: settings), display: display)
+        let taken = await Result { try await session.snapshot(at: size, panel: panel) }
+        for endpoint in target.endpoints { await endpoint.shutdown() }
+        return try taken.get()
+    }
+
+    private func board(_ display: DisplayOptions) async throws -> Snapshot {
+        guard remote.context == nil, remote.addresses.isEmpty else {
+            throw Failure(
+                "--panel contexts asks all contexts of config.yaml: leave out --connect and --context", .usage)
+        }
+        let contexts = KnownContexts(display)
+        return await Snapshot.board(
+            of: BrokerDirectory(open: contexts.open), settings: try contexts.boardSettings(), size: size)
     }
 }

@@ -27,22 +27,12 @@ struct WarrenCommand: AsyncParsableCommand, ConsoleHost {
 
     func run() async throws {
         if let target = try remote.target() {
-            var settings = try display.settings(theme: target.context?.theme)
-            settings.lock = target.lock
-            settings.isReadOnly = settings.isReadOnly || target.context?.isReadOnly == true
-            settings.queues.vhost = target.context?.vhost
-            let probe = target.amqp.named.isEmpty ? nil : CanaryProbe(addresses: target.amqp.named)
-            settings.canary = probe.map { _ in CanaryProbe.name() }
-            let interval = display.interval ?? target.context?.refresh ?? .seconds(1)
-            let broker = ConsoleBroker(
-                endpoints: target.endpoints, settings: settings, interval: interval,
-                mover: MessageMover(fallback: ShovelMover(endpoints: target.endpoints), addresses: target.amqp.find),
-                probe: probe)
-            let end = await Result(ConsoleSession(broker: broker).run)
+            let end = await Result(ConsoleSession(broker: try target.broker(display), display: display).run)
             for endpoint in target.endpoints { await endpoint.shutdown() }
             return try end.get()
         }
-        let settings = try display.settings(label: broker.data == nil ? "ephemeral" : nil)
+        var settings = try display.settings(label: broker.data == nil ? "ephemeral" : nil)
+        settings.isEmbedded = true
         let log = EventLog.ofConsole()
         defer { log?.finish() }
         let running = try await ConsoleSession.beforeScreen(isEphemeral: broker.data == nil) {
@@ -51,7 +41,7 @@ struct WarrenCommand: AsyncParsableCommand, ConsoleHost {
         let embedded = ConsoleBroker(
             endpoints: [running.endpoint], settings: settings, interval: display.interval ?? .seconds(1),
             mover: try running.mover())
-        let end = await Result(ConsoleSession(broker: embedded).run)
+        let end = await Result(ConsoleSession(broker: embedded, display: display).run)
         try await running.stop()
         try end.get()
     }

@@ -54,6 +54,10 @@ struct Screens {
     static func dump(_ size: Size, theme: String) throws -> String {
         var text = ""
         for screen in all { text += "== \(screen.name)\n" + (try state(screen, size, theme: theme)).render().golden }
+        var board = try ContextFixture.board(size)
+        board.theme = try #require(board.settings.themes.themes.first { $0.name == theme })
+        _ = board.press(["G"])
+        text += "== contexts\n" + board.render().golden
         for screen in cluster {
             var state = try FailoverFixture.console(columns: size.columns, rows: size.rows, panel: screen.panel)
             state.theme = try #require(state.settings.themes.themes.first { $0.name == theme })

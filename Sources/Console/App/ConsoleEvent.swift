@@ -18,6 +18,10 @@ public enum ConsoleEvent: Sendable {
     case monitor(MonitorState)
     /// The object of a change was read again, for the confirmation.
     case reread(Ticket, Result<BlastRadius, EndpointError>)
+    /// A context has answered, or cannot be opened.
+    case contextOpened(Ticket, Result<ConsoleBroker, EndpointError>)
+    /// The figures of a context for the board, or why there are none.
+    case glance(of: String, Result<BrokerGlance, EndpointError>)
     /// A change has ended.
     case performed(Mutation, Result<MutationResult, EndpointError>)
     /// The progress of the running move.

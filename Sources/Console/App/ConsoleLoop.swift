@@ -2,7 +2,10 @@ import Management
 import Monitor
 import Terminal
 
-/// One run of the console: waits for input and answers, passes them to the state, and draws it.
+/// One run of the console: waits for input and answers, passes them to the states, and draws one of these.
+///
+/// Each broker has its own state, session and mailbox, and only input goes to the one on the screen. So no dialog, undo
+/// or late answer of one broker can reach another.
 final class ConsoleLoop {
     /// How long to wait for running changes when quitting.
     private static let changeWait: Duration = .seconds(2)
@@ -10,39 +13,72 @@ final class ConsoleLoop {
     private static let moveWait: Duration = .seconds(10)
 
     private let screen: Screen
-    private let shown: OpenBroker
+    private let open: (ConsoleBroker) -> OpenBroker
+    /// The broker on the screen.
+    private var shown: OpenBroker
+    /// The brokers that were on the screen before.
+    private var hidden: [OpenBroker] = []
 
-    init(_ broker: ConsoleBroker, screen: Screen, waker: Waker, options: ConsoleOptions) {
+    init(_ broker: ConsoleBroker, directory: BrokerDirectory, screen: Screen, waker: Waker, options: ConsoleOptions) {
         self.screen = screen
-        shown = OpenBroker(broker, screen: screen, waker: waker, options: options)
+        open = { OpenBroker($0, directory: directory, screen: screen, waker: waker, options: options) }
+        shown = open(broker)
     }
 
     /// Runs until the end. The state gets `first` before any input.
     func run(after first: ConsoleEvent?) -> ConsoleRunner.End {
         if let first { shown.update(first) }
         while true {
-            screen.draw(shown.state.render(screen.size))
+            draw()
             for event in screen.events(timeout: max(.zero, shown.state.nextTick - shown.session.client.now)) {
                 if let end = shown.session.take(event, &shown.state) {
                     finish()
                     return end
                 }
+                followSwitch()
             }
             takeAnswers()
-            shown.update(.tick)
+            for broker in [shown] + hidden { broker.update(.tick) }
         }
     }
 
+    private func draw() {
+        shown.state.others = OtherBrokers(hidden.map(\.state))
+        screen.draw(shown.state.render(screen.size))
+    }
+
     private func takeAnswers() {
-        for event in shown.session.mailbox.drain() { shown.update(event) }
+        for broker in [shown] + hidden {
+            for event in broker.session.mailbox.drain() {
+                broker.update(event)
+                if broker !== shown { shown.state.tell(event, on: broker.state.contextName) }
+                followSwitch()
+            }
+        }
+    }
+
+    /// Puts the context on the screen that the shown state has asked for.
+    private func followSwitch() {
+        guard let name = shown.session.wantedContext.take() else { return }
+        let reached = shown.session.reached.take().flatMap { $0.settings.context?.name == name ? $0 : nil }
+        guard let next = hidden.first(where: { $0.state.contextName == name }) ?? reached.map(open) else {
+            preconditionFailure("a state asks only for a context that is open or has just answered")
+        }
+        next.appear(after: shown)
+        shown.hide()
+        hidden = hidden.filter { $0 !== next } + [shown]
+        shown = next
+        shown.state.others = OtherBrokers(hidden.map(\.state))
     }
 
     /// Waits a short time for running changes, so that their results are logged.
     private func finish() {
-        shown.session.stop(&shown.state)
-        let deadline = ContinuousClock.now + (shown.state.moving == nil ? Self.changeWait : Self.moveWait)
-        while shown.session.pendingChanges > 0, .now < deadline {
-            screen.draw(shown.state.render(screen.size))
+        let all = [shown] + hidden
+        shown.state.opening = nil
+        for broker in all { broker.session.stop(&broker.state) }
+        let deadline = ContinuousClock.now + (all.contains { $0.state.moving != nil } ? Self.moveWait : Self.changeWait)
+        while all.contains(where: { $0.session.pendingChanges > 0 }), .now < deadline {
+            draw()
             _ = screen.events(timeout: max(.zero, deadline - .now))
             takeAnswers()
         }
@@ -55,7 +91,7 @@ private final class OpenBroker {
     var session: Session
     private let polling: Task<Void, Never>
 
-    init(_ broker: ConsoleBroker, screen: Screen, waker: Waker, options: ConsoleOptions) {
+    init(_ broker: ConsoleBroker, directory: BrokerDirectory, screen: Screen, waker: Waker, options: ConsoleOptions) {
         let (mailbox, settings) = (Mailbox(waker: waker), broker.settings)
         let client = PollingClient(
             endpoints: broker.endpoints, interval: broker.interval, visible: Panel.overview.resources,
@@ -67,11 +103,27 @@ private final class OpenBroker {
         state = ConsoleState(settings: settings, monitor: monitor, size: screen.size, panel: options.panel)
         state.glyphs = screen.glyphs
         session = Session(
-            screen: screen, broker: broker, client: client, mailbox: mailbox, actionLog: options.actionLog)
+            screen: screen, broker: broker, client: client, mailbox: mailbox, actionLog: options.actionLog,
+            directory: directory)
         polling = Task { await client.run() }
     }
 
     deinit { polling.cancel() }
 
     func update(_ event: ConsoleEvent) { session.update(&state, event) }
+
+    func appear(after other: OpenBroker) {
+        session.client.rest(false)
+        update(.resize(session.screen.size))
+        for effect in state.appear(after: other.state) { session.run(effect, &state) }
+        update(.tick)
+    }
+
+    /// A remote broker is not polled until it appears again. The embedded one is: the question before quitting counts its
+    /// clients.
+    func hide() {
+        for effect in state.hide() { session.run(effect, &state) }
+        update(.tick)
+        session.client.rest(!state.isEmbedded)
+    }
 }

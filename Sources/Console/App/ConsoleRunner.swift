@@ -13,7 +13,7 @@ public import Terminal
 /// let themes = try ThemeLibrary(wanted: nil, environment: environment)
 /// let log = ActionLog.standard(environment: environment)
 /// let broker = ConsoleBroker(endpoints: [endpoint], settings: ConsoleSettings(themes: themes))
-/// let runner = ConsoleRunner(broker: broker, options: ConsoleOptions(actionLog: log))
+/// let runner = ConsoleRunner(broker: broker, options: ConsoleOptions(actionLog: log), open: openContext)
 /// let end = try runner.run()
 /// ```
 public struct ConsoleRunner {
@@ -26,11 +26,13 @@ public struct ConsoleRunner {
     }
 
     private let broker: ConsoleBroker
+    private let directory: BrokerDirectory
     private let options: ConsoleOptions
 
-    /// A console on a broker.
-    public init(broker: ConsoleBroker, options: ConsoleOptions) {
+    /// A console that starts on a broker. `open` opens another of ``ConsoleSettings/contexts``.
+    public init(broker: ConsoleBroker, options: ConsoleOptions, open: @escaping BrokerDirectory.Open) {
         self.broker = broker
+        directory = BrokerDirectory(first: broker, open: open)
         self.options = options
     }
 
@@ -40,7 +42,8 @@ public struct ConsoleRunner {
         let waker = try Waker()
         let screen = try Screen(options: Screen.Options(logPath: options.outputLog, hasMouse: true), waker: waker)
         defer { screen.close() }
-        let loop = ConsoleLoop(broker, screen: screen, waker: waker, options: options)
+        defer { Subprocess.killDetached() }
+        let loop = ConsoleLoop(broker, directory: directory, screen: screen, waker: waker, options: options)
         return loop.run(after: interruptedMoves())
     }
 }
@@ -64,6 +67,14 @@ struct Session {
     let client: PollingClient
     let mailbox: Mailbox
     let actionLog: ActionLog
+    /// Opens the other brokers.
+    let directory: BrokerDirectory
+    /// Polls all contexts while the board is open.
+    var board: Task<Void, Never>?
+    /// The broker that has answered last after ``Effect/openContext(_:_:)``.
+    var reached: ConsoleBroker?
+    /// The context that the state wants on the screen in its place.
+    var wantedContext: String?
     /// The running move. If cancelled, it ends cleanly.
     var move: Task<Void, Never>?
     /// Number of changes that were sent and have not ended.
@@ -86,11 +97,15 @@ struct Session {
 
     mutating func update(_ state: inout ConsoleState, _ event: ConsoleEvent) {
         if case .performed = event { pendingChanges -= 1 }
+        if case .contextOpened(_, .success(let other)) = event { reached = other }
         for effect in state.update(event, at: client.now) { run(effect, &state) }
     }
 
-    private mutating func run(_ effect: Effect, _ state: inout ConsoleState) {
+    mutating func run(_ effect: Effect, _ state: inout ConsoleState) {
+        if effect == .refresh, board != nil { pollContexts(true) }
         switch effect {
+        case .show(let resources) where broker.settings.notify?.pollsEverywhere == true:
+            client.show(resources.union(Panel.overview.resources))
         case .show, .list, .select, .open, .watch, .refresh, .pause, .setInterval: client.follow(effect)
         case .reread(let ticket, let mutation): reread(mutation, ticket)
         case .perform(let mutation):
@@ -105,6 +120,10 @@ struct Session {
                     ? .done("copied \(text)")
                     : .trouble("this terminal does not let programs write to the clipboard"))
         case .export(let table): export(table)
+        case .openContext(let ticket, let name): openContext(name, ticket)
+        case .showContext(let name): wantedContext = name
+        case .pollContexts(let isWanted): pollContexts(isWanted)
+        case .notify(let notice): notify(notice)
         case .redraw: screen.redraw()
         case .suspend:
             screen.suspend()
@@ -180,5 +199,7 @@ struct Session {
             }
         }
         move?.cancel()
+        board?.cancel()
+        state.problems = nil
     }
 }

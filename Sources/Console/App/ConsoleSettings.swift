@@ -12,6 +12,14 @@ public struct ConsoleSettings: Sendable {
     public var queues: QueuePageRequest
     /// The lock against changes of the endpoint; by default open, as for a broker on this machine.
     public var lock = Lock.open
+    /// Whether the broker runs in this process. The monitor knows that only while the broker answers.
+    public var isEmbedded = false
+    /// The name of this broker among ``contexts``.
+    public var context: ContextLabel?
+    /// The brokers that the console can switch to, this one included.
+    public var contexts: [ContextLabel] = []
+    /// How to tell of a problem that appears; nil not to look for any.
+    public var notify: Notify?
     /// Whether a guided tour leads through the panels.
     public var hasTour = false
     /// The name of the canary queue that a probe may use; nil if no probe can be started.

@@ -53,6 +53,14 @@ public struct ConsoleState: Sendable {
     var undoable: [Undo] = []
     /// Messages that were read and wait until no dialog is open.
     var unseenMessages: [MessagesView] = []
+    /// The other brokers that are open.
+    var others = OtherBrokers()
+    /// The context that the user waits for; meanwhile keys do nothing.
+    var opening: ContextOpening?
+    /// The last answers of all contexts.
+    var board: Board
+    /// Finds problems that appear; nil if the user is not told of them, and while another broker is on the screen.
+    var problems: ProblemWatch?
     /// The commands typed so far.
     var commandHistory = CommandHistory()
     /// The step of the guided tour; nil if there is none or the user has hidden it.
@@ -79,6 +87,9 @@ public struct ConsoleState: Sendable {
     public init(settings: ConsoleSettings, monitor: MonitorState, size: Size, panel: Panel = .overview) {
         self.settings = settings
         gate = Gate(isReadOnly: settings.isReadOnly, lock: settings.lock)
+        if settings.context?.isReadOnly == true { gate.readOnlyContext = settings.context?.name }
+        board = Board(settings)
+        problems = ProblemWatch(settings.notify, since: .zero)
         self.monitor = monitor
         self.size = size
         self.panel = panel
@@ -119,7 +130,7 @@ public struct ConsoleState: Sendable {
     var wantedDetail: DetailTarget? { list.opened.flatMap { panel.request($0, self) } }
 
     /// Whether the broker runs in this process, so that quitting ends it.
-    var isEmbedded: Bool { monitor.capabilities?.isEmbedded == true }
+    var isEmbedded: Bool { settings.isEmbedded || monitor.capabilities?.isEmbedded == true }
 
     mutating func nextTicket() -> Ticket {
         lastTicket += 1

@@ -30,6 +30,14 @@ public enum Effect: Hashable, Sendable {
     case copy(String)
     /// Write this table to a new file in the working directory; answer in the same way.
     case export(TableExport)
+    /// Open this context and wait until it answers; answer with ``ConsoleEvent/contextOpened(_:_:)``.
+    case openContext(Ticket, String)
+    /// Put the state of this open context on the screen.
+    case showContext(String)
+    /// Start or end the polling of all contexts; answer with ``ConsoleEvent/glance(of:_:)``.
+    case pollContexts(Bool)
+    /// Tell of problems: ring the bell, or run the user's command.
+    case notify(Notice)
     /// Draw every cell again.
     case redraw
     /// Restore the terminal and stop until the shell continues the process.
@@ -50,6 +58,7 @@ extension PollingClient {
         case .refresh: refresh()
         case .pause(let isPaused): pause(isPaused)
         case .setInterval(let interval): setInterval(interval)
+        case .openContext, .showContext, .pollContexts, .notify: break
         case .reread, .perform, .stopMove, .copy, .export, .redraw, .suspend, .quit: break
         }
     }

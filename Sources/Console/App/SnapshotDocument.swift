@@ -19,7 +19,7 @@ public struct SnapshotDocument: Encodable {
     public init(_ monitor: MonitorState, panel: Panel) {
         panel.write(monitor, &self)
         miss(panel.name, monitor.hidden(from: panel))
-        add("endpoint", monitor.endpoint)
+        if panel != .contexts { add("endpoint", monitor.endpoint) }
         add("missing", missing)
     }
 

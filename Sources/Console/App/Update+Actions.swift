@@ -100,7 +100,7 @@ extension ConsoleState {
 
     /// What is lost when this process ends; `nil` if nothing is.
     var lossOnQuit: String? {
-        guard isEmbedded else { return nil }
+        guard isEmbedded else { return others.lossOnQuit }
         let monitor = past.present ?? monitor
         let connections = monitor.overview.value?.objectTotals.connections ?? 0
         let messages = monitor.overview.value?.queueTotals.messages?.value ?? 0
@@ -117,7 +117,7 @@ extension ConsoleState {
     /// first.
     mutating func leave(_ way: LeaveQuestion.Way) -> [Effect] {
         if way == .suspend, lossOnQuit == nil { return [.suspend] }
-        if way == .quit, !isEmbedded { return [.quit] }
+        if way == .quit, !isEmbedded, !others.hasEmbedded { return [.quit] }
         dialog = .leave(LeaveQuestion(way: way, openedAt: now))
         return []
     }

@@ -6,6 +6,7 @@ extension ConsoleState {
     mutating func press(_ key: Key) -> [Effect] {
         if isSecondInterrupt(key) { return [.quit] }
         sentForm?.isAwaited = false
+        if let opening { return press(key, while: opening) }
         let action = settings.keys.action(for: key, in: place)
         guard !isTooSmall else {
             // The screen shows no panel, so only quit, suspend and redraw work.

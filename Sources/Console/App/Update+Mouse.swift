@@ -5,7 +5,7 @@ extension ConsoleState {
     /// Handles the mouse: the wheel moves, a click selects a row, opens a tab or sorts by a column. Dialogs ignore the
     /// mouse, so that an accidental click cannot confirm anything.
     mutating func use(_ mouse: MouseEvent) -> [Effect] {
-        guard dialog == nil else { return [] }
+        guard dialog == nil, opening == nil else { return [] }
         switch mouse.button {
         case .wheelUp: return perform(.up)
         case .wheelDown: return perform(.down)

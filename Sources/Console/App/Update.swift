@@ -26,6 +26,9 @@ extension ConsoleState {
         case .monitor(let monitor):
             take(monitor)
         case .reread(let ticket, let result): reread(ticket, result)
+        case .contextOpened(let ticket, .success): effects += opened(ticket, failure: nil)
+        case .contextOpened(let ticket, .failure(let error)): effects += opened(ticket, failure: error)
+        case .glance(let context, let result): take(result, of: context)
         case .performed(let mutation, let result): effects += performed(mutation, result)
         case .moving(let tally): moving?.tally = tally
         case .interrupted(let moves): receipt = .interrupted(moves)
@@ -60,11 +63,17 @@ extension ConsoleState {
 
     /// Brings the rows up to date with the monitor.
     mutating func updateRows() {
-        var typed: String?
-        if case .filter(let field) = dialog { typed = field.text }
-        list.update(monitor, preview: typed, frozen: dialog?.freezesRows == true)
+        updateOpenList()
         for panel in Panel.all { panel.afterAnswer(&self) }
         if let ref = list.opened, let detail = panel.detail(ref, self) { list.detail.settle(detail.lines) }
+    }
+
+    /// The same for the rows of the open panel alone.
+    mutating func updateOpenList() {
+        var typed: String?
+        if case .filter(let field) = dialog { typed = field.text }
+        monitor[Board.list] = Sample(value: board.lines)
+        list.update(monitor, preview: typed, frozen: dialog?.freezesRows == true)
     }
 
     /// Work after every event.
@@ -77,6 +86,7 @@ extension ConsoleState {
             effects.append(.open(wantedDetail))
         }
         for panel in Panel.all { effects += panel.afterEvent(&self) }
+        effects += watchProblems()
         if case .confirm(var confirmation) = dialog {
             let ticket = nextTicket()
             if confirmation.wantsReading(at: now, as: ticket) {

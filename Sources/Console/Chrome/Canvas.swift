@@ -4,6 +4,8 @@ import Terminal
 struct Canvas {
     private(set) var frame: Frame
     let theme: Theme
+    /// The context that dialogs name on their edge.
+    var context: ContextLabel?
     var size: Size { frame.size }
 
     init(_ size: Size, theme: Theme) {
@@ -37,9 +39,10 @@ struct Canvas {
     mutating func fill(_ area: Rect, _ role: ThemeRole) { frame.fill(area, style: theme.style(role)) }
 
     /// Draws a line across the screen.
-    mutating func rule(row: Int) {
+    mutating func rule(row: Int, _ role: ThemeRole = .rule) {
         frame.fill(
-            Rect(column: 0, row: row, columns: size.columns, rows: 1), with: "─", style: theme.style(.rule))
+            Rect(column: 0, row: row, columns: size.columns, rows: 1), with: "─",
+            style: theme.style(role).on(theme.style(.rule).background))
     }
 
     /// Gives an area the look of a role, keeping its text.

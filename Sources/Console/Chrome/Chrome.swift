@@ -6,7 +6,7 @@ enum Chrome {
         let layout = ChromeLayout(canvas.size)
         drawHeader(Header(state), row: layout.header, &canvas)
         drawTabs(state, row: layout.tabs, &canvas)
-        if let row = layout.upperRule { canvas.rule(row: row) }
+        if let row = layout.upperRule { canvas.rule(row: row, state.settings.context?.color?.role ?? .rule) }
         if let row = layout.lowerRule { canvas.rule(row: row) }
         let top = drawReceipt(state, row: layout.receipt, &canvas)
         if let row = layout.lowerRule { drawMove(state, row: min(row, top - 1), &canvas) }
@@ -16,10 +16,9 @@ enum Chrome {
 
     /// Shows the progress of a move on the line above the receipt, in every panel.
     private static func drawMove(_ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
-        guard let moving = state.moving else { return }
+        guard let move = state.moveWords else { return }
         canvas.rule(row: row)
-        let words = TextWidth.cutEnd(
-            moving.words(at: state.now, stopKey: state.keyName(of: .stopMove)), canvas.size.columns - 6)
+        let words = TextWidth.cutEnd(move, canvas.size.columns - 6)
         canvas.put(" \(words) ", .title, column: 2, row: row)
     }
 
@@ -37,7 +36,11 @@ enum Chrome {
             // Only the endpoint's name is cut; other pieces without room are left out.
             guard place == 0 || TextWidth.of(piece.text) <= left, left > 0 else { break }
             let text = TextWidth.cutMiddle(piece.text, left)
-            pen += canvas.put(text, piece.role, column: pen, row: row) + gap
+            if piece.isBadge {
+                pen += canvas.putBadge(text, piece.role, column: pen, row: row) + gap
+            } else {
+                pen += canvas.put(text, piece.role, column: pen, row: row) + gap
+            }
         }
     }
 

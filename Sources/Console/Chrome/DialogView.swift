@@ -199,6 +199,7 @@ enum DialogView {
         let box = DialogBox(
             title: title, style: canvas.style(.dialog), titleStyle: canvas.style(.title, on: .dialog))
         canvas.draw { _ = box.draw(into: &$0, area: area) }
+        if let context = canvas.context { canvas.putContext(context, onEdgeOf: area) }
     }
 
     /// The lines that fit. Blank lines are removed first, then text from the end, then choices far from the focused

@@ -13,6 +13,9 @@ struct Footer {
         if let dialog = state.dialog {
             left = dialog.keys
             right = []
+        } else if state.opening != nil {
+            left = [Item(key: "esc", label: "cancel")]
+            right = []
         } else {
             let actions = state.place.actions.filter { !state.settings.keys.keys(of: $0).isEmpty }
             func item(_ action: Action) -> Item { Item(key: state.keyName(of: action), label: action.label) }

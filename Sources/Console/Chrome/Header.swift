@@ -6,7 +6,7 @@ import Terminal
 /// Age and status are never cut; the left part uses the remaining room.
 struct Header {
     /// A piece of the line.
-    struct Piece: Hashable { var text: String; var role: ThemeRole }
+    struct Piece: Hashable { var text: String; var role: ThemeRole; var isBadge = false }
 
     var left: [Piece]
     var right: [Piece]
@@ -22,7 +22,11 @@ struct Header {
     }
 
     private static func left(_ state: ConsoleState) -> [Piece] {
-        var pieces = [Piece(text: state.monitor.endpoint, role: .title)]
+        let context = state.settings.context.flatMap { $0.isConfigured ? $0 : nil }
+        var pieces = [Piece(text: context?.name ?? state.monitor.endpoint, role: .title)]
+        if let context, let color = context.color {
+            pieces = [Piece(text: " \(context.name) ", role: color.role, isBadge: true)]
+        }
         if let label = state.settings.label { pieces.append(Piece(text: label, role: .warning)) }
         if state.settings.isReadOnly {
             pieces.append(Piece(text: "read-only", role: .warning))
@@ -38,6 +42,7 @@ struct Header {
             pieces.append(
                 Piece(text: "nodes \(up)/\(nodes.count)", role: up == nodes.count ? .text : .critical))
         }
+        if context != nil { pieces.append(Piece(text: state.monitor.endpoint, role: .dim)) }
         return pieces
     }
 
@@ -97,6 +102,8 @@ extension ConsoleState {
 
     /// The problem of the endpoint or of the panel's data, as text; `nil` if there is none.
     var problem: String? {
+        // Each line of the board has its own problem and age.
+        if panel == .contexts { return nil }
         let age = dataAge.age.map { " The data is \(Figures.age($0)) old." } ?? ""
         switch monitor.status {
         case .unreachable(let error): return error.message + ". Trying again." + age
@@ -112,7 +119,8 @@ extension ConsoleState {
 
     /// Whether numbers are dimmed, because they are old or no endpoint answers.
     var showsOldFigures: Bool {
-        switch monitor.status {
+        if panel == .contexts { return false }
+        return switch monitor.status {
         case .live, .stale: dataAge.isStale
         case .connecting, .unreachable, .refused: true
         }

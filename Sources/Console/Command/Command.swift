@@ -8,6 +8,8 @@ enum Command: Hashable, Sendable {
     case on(Action, name: String)
     /// List only what is in a vhost.
     case vhost(String)
+    /// Switch to the broker of a context.
+    case context(String)
     /// Take this theme.
     case theme(String)
     /// Refresh this often.
@@ -43,6 +45,7 @@ extension Command {
         let action = Action.named(entry.name)
         if argument.isEmpty {
             if let action { return .action(action) }
+            if entry.argument == .context { return .action(.show(.contexts)) }
             throw CommandError(":\(entry.name) needs \(entry.argument?.words ?? "more").")
         }
         guard let expected = entry.argument else { throw CommandError(":\(entry.name) takes no argument.") }
@@ -55,6 +58,7 @@ extension Command {
     private init?(_ name: String, _ argument: String) {
         switch name {
         case "vhost": self = .vhost(argument)
+        case "context": self = .context(argument)
         case "theme": self = .theme(argument)
         case "unlock": self = .unlock(argument)
         case "fault":

@@ -3,6 +3,7 @@ import Management
 /// The names an argument can be completed from. Endpoints are not included: to unlock one, the user must type its name.
 struct CommandCandidates: Hashable, Sendable {
     var vhosts: [String] = []
+    var contexts: [String] = []
     var themes: [String] = []
     var nodes: [String] = []
     /// The names of the loaded objects of each panel.
@@ -23,6 +24,7 @@ struct CommandCandidates: Hashable, Sendable {
     private func options(of argument: CommandTable.Argument?) -> [String] {
         switch argument {
         case .vhost: vhosts
+        case .context: contexts
         case .theme: themes
         case .seconds: ["1", "2", "5", "10", "30"]
         case .onOff: ["off", "on"]

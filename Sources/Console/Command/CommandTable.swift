@@ -4,7 +4,7 @@ import Management
 enum CommandTable {
     /// The argument of a command.
     enum Argument: Hashable, Sendable {
-        case vhost, theme, seconds, endpoint, onOff, fault
+        case vhost, context, theme, seconds, endpoint, onOff, fault
         /// The name of an object that is listed in one of these panels.
         case object([Panel])
 
@@ -12,6 +12,7 @@ enum CommandTable {
         var words: String {
             switch self {
             case .vhost: "the name of a vhost"
+            case .context: "the name of a context"
             case .theme: "the name of a theme"
             case .seconds: "seconds from 0.5 to 60"
             case .endpoint: "the endpoint's name"
@@ -38,6 +39,7 @@ enum CommandTable {
 
     /// The commands that are no actions, or whose argument is not an object.
     static let withArgument = [
+        Entry(name: "context", argument: .context, meaning: "switch to another broker of the configuration"),
         Entry(name: "fault", argument: .fault, meaning: "inject a fault into a node or a link, or repair it"),
         Entry(name: "refresh", argument: .seconds, meaning: "refresh now, or set the interval in seconds"),
         Entry(name: "theme", argument: .theme, meaning: "the next theme, or the one named"),

@@ -6,7 +6,8 @@ extension ConsoleState {
     /// The names from which commands can be completed.
     var commandCandidates: CommandCandidates {
         CommandCandidates(
-            vhosts: vhosts, themes: settings.themes.themes.map(\.name), nodes: monitor.clusterNodes.map(\.name),
+            vhosts: vhosts, contexts: settings.contexts.map(\.name),
+            themes: settings.themes.themes.map(\.name), nodes: monitor.clusterNodes.map(\.name),
             objects: Dictionary(uniqueKeysWithValues: Panel.all.map { ($0, objects(in: $0).map(\.id.name)) }))
     }
 
@@ -56,6 +57,7 @@ extension ConsoleState {
                 return [.refresh]
             }
             return (panel.vhostPanel.map { show($0) } ?? []) + pick(vhost: name)
+        case .context(let name): return switchContext(to: name)
         case .theme(let name):
             guard let found = settings.themes.themes.first(where: { $0.name == name }) else {
                 let names = settings.themes.themes.map(\.name).joined(separator: ", ")

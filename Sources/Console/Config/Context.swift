@@ -10,6 +10,16 @@ public struct Context: Hashable, Sendable {
     public var user: String?
     /// Where the password comes from; `nil` leaves it to the environment.
     public var password: PasswordSource?
+    /// Where a token comes from, which replaces user and password.
+    public var token: PasswordSource?
+    /// The PEM file of the authorities that sign the broker's certificate; `nil` for those of the system.
+    public var authorities: String?
+    /// The PEM file of a certificate to show to the broker.
+    public var certificate: String?
+    /// The PEM file of that certificate's private key.
+    public var key: String?
+    /// The colour that marks its name.
+    public var color: ContextColor?
     /// The vhost to list first; `nil` means all.
     public var vhost: String?
     /// Whether every change of the broker is refused.
@@ -24,7 +34,21 @@ public struct Context: Hashable, Sendable {
     public var refresh: Duration?
 }
 
-/// Where a password comes from.
+/// The colour that marks a context. The theme decides how it looks.
+public enum ContextColor: String, CaseIterable, Sendable {
+    case red, yellow, green, blue
+
+    var role: ThemeRole {
+        switch self {
+        case .red: .critical
+        case .yellow: .warning
+        case .green: .good
+        case .blue: .title
+        }
+    }
+}
+
+/// Where a password or a token comes from.
 public enum PasswordSource: Hashable, Sendable {
     /// The first line of a file, by its absolute path.
     case file(String)
@@ -38,12 +62,16 @@ public enum PasswordSource: Hashable, Sendable {
 
 extension PasswordSource: CustomStringConvertible, CustomDebugStringConvertible, CustomReflectable {
     /// The source; a plain password is hidden.
-    public var description: String {
+    public var description: String { words(.password) }
+
+    /// The source as the configuration names it.
+    func words(_ secret: Secret) -> String {
         switch self {
-        case .file(let path): "password_file \(path)"
-        case .command(let words): "password_command \(words.first ?? "")"
-        case .environment(let name): "password_env \(name)"
-        case .plain: "password ***"
+        case .file(let path): "\(secret.rawValue)_file \(path)"
+        // A line for a shell may contain a secret among its arguments.
+        case .command(let words): "\(secret.rawValue)_command \(words.first?.prefix { !$0.isWhitespace } ?? "")"
+        case .environment(let name): "\(secret.rawValue)_env \(name)"
+        case .plain: "\(secret.rawValue) ***"
         }
     }
 

@@ -10,6 +10,11 @@ import Yams
 ///     amqp: amqps://mq-a.example?cacertfile=/etc/mq/ca.pem   # default: the listeners that the broker reports
 ///     user: ops
 ///     password_command: [pass, show, mq]     # or password_file:, password_env:, and with mode 0600 password:
+///     # or instead of both token_command:, token_file: or token_env:
+///     cacertfile: ca.pem  # default: the authorities of the system
+///     certfile: ops.pem   # with keyfile:, a certificate to show to the broker
+///     keyfile: ops.key
+///     color: red          # or yellow, green, blue
 ///     vhost: orders
 ///     read_only: false
 ///     locked: true        # default: locked unless the broker is on this machine
@@ -18,15 +23,22 @@ import Yams
 ///     refresh: 5          # seconds
 /// ```
 ///
-/// Only the address is required. An unknown field is an error that names the line and the field.
+/// Beside `contexts` there may be `notify` (``Notify``). Only the address is required.
+/// An unknown field is an error that names the line and the field.
 public struct ContextFile: Sendable {
     /// The contexts in the order of the file.
     public let contexts: [Context]
+    /// How to tell of a problem that appears.
+    public var notify = Notify()
     /// The file, for errors.
     public let file: String
 
+    /// The board polls all contexts at once, each with its own connections.
+    private static let mostContexts = 200
+
     private static let fields = [
         "url", "urls", "amqp", "user", "password", "password_file", "password_command", "password_env", "vhost",
+        "token_file", "token_command", "token_env", "cacertfile", "certfile", "keyfile", "color",
         "read_only", "locked", "insecure", "theme", "refresh",
     ]
 
@@ -45,14 +57,15 @@ public struct ContextFile: Sendable {
         return try parse(text, file: file, mode: mode ?? 0o777, home: environment["HOME"])
     }
 
-    /// The contexts in a text. `mode` is the mode of the file. `home` replaces `~/` in the path of a password file;
+    /// The contexts in a text. `mode` is the mode of the file. `home` replaces `~/` in a path;
     /// other relative paths begin at the file's folder.
     static func parse(_ text: String, file: URL, mode: Int, home: String?) throws(FileError) -> ContextFile {
         let yaml = try YAMLFile(text, name: file.path(percentEncoded: false))
         guard let root = yaml.root else { return ContextFile(contexts: [], file: yaml.name) }
-        guard let list = try yaml.fields(of: root, at: nil, allowed: ["contexts"])["contexts"] else {
-            return ContextFile(contexts: [], file: yaml.name)
-        }
+        let sections = try yaml.fields(of: root, at: nil, allowed: ["contexts", "notify"])
+        var notify = Notify()
+        if let node = sections["notify"] { notify = try Notify(node, in: yaml) }
+        guard let list = sections["contexts"] else { return ContextFile(contexts: [], notify: notify, file: yaml.name) }
         var contexts: [Context] = []
         for field in try yaml.fields(of: list, at: "contexts", expected: "names of contexts") {
             let isPlain = !field.name.contains { $0.isWhitespace || !$0.unicodeScalars.allSatisfy(\.isPrintable) }
@@ -61,13 +74,14 @@ public struct ContextFile: Sendable {
             }
             let reader = ContextReader(
                 yaml: yaml, path: "contexts." + field.name,
-                given: try yaml.fields(of: field.value, at: "contexts." + field.name, allowed: fields))
-            contexts.append(
-                try reader.context(
-                    named: field.name, node: field.key, mode: mode, home: home,
-                    folder: file.deletingLastPathComponent()))
+                given: try yaml.fields(of: field.value, at: "contexts." + field.name, allowed: fields),
+                home: home, folder: file.deletingLastPathComponent())
+            contexts.append(try reader.context(named: field.name, node: field.key, mode: mode))
         }
-        return ContextFile(contexts: contexts, file: yaml.name)
+        guard contexts.count <= mostContexts else {
+            throw yaml.error(list, "contexts", "at most \(mostContexts) contexts are possible")
+        }
+        return ContextFile(contexts: contexts, notify: notify, file: yaml.name)
     }
 
     /// The context with a name. If there is none, the error lists the known names.
@@ -95,15 +109,20 @@ private struct ContextReader {
     let yaml: YAMLFile
     let path: String
     let given: [String: Node]
+    let home: String?
+    let folder: URL
 
-    private static let passwordFields = ["password", "password_file", "password_command", "password_env"]
+    private static let secretFields = [
+        "password", "password_file", "password_command", "password_env", "token_file", "token_command", "token_env",
+    ]
 
-    func context(
-        named name: String, node: Node, mode: Int, home: String?, folder: URL
-    ) throws(FileError) -> Context {
-        Context(
+    func context(named name: String, node: Node, mode: Int) throws(FileError) -> Context {
+        try checkLogin()
+        return Context(
             name: name, urls: try urls(node), amqpURLs: try amqpURLs(), user: try text("user"),
-            password: try password(mode: mode, home: home, folder: folder), vhost: try text("vhost"),
+            password: try source(.password, mode: mode), token: try source(.token, mode: mode),
+            authorities: try file("cacertfile"), certificate: try file("certfile"), key: try file("keyfile"),
+            color: try color(), vhost: try text("vhost"),
             isReadOnly: try yaml.flag(given["read_only"], at: path + ".read_only"),
             isLocked: given["locked"] == nil ? nil : try yaml.flag(given["locked"], at: path + ".locked"),
             isInsecure: try yaml.flag(given["insecure"], at: path + ".insecure"), theme: try text("theme"),
@@ -116,6 +135,36 @@ private struct ContextReader {
             throw yaml.error(node, "\(path).\(field)", "a text is expected")
         }
         return text
+    }
+
+    /// The absolute path of a file.
+    private func file(_ field: String) throws(FileError) -> String? {
+        guard let text = try text(field) else { return nil }
+        if text.hasPrefix("~/"), let home { return home + text.dropFirst() }
+        return URL(filePath: text, relativeTo: folder).path(percentEncoded: false)
+    }
+
+    private func color() throws(FileError) -> ContextColor? {
+        guard let node = given["color"] else { return nil }
+        guard let color = (node.scalar?.string).flatMap(ContextColor.init) else {
+            let names = ContextColor.allCases.map(\.rawValue).joined(separator: ", ")
+            throw yaml.error(node, path + ".color", "use one of \(names)")
+        }
+        return color
+    }
+
+    /// Refuses fields that contradict each other.
+    private func checkLogin() throws(FileError) {
+        let named = Self.secretFields.filter { given[$0] != nil }
+        if named.count > 1, let node = given[named[0]] {
+            throw yaml.error(node, "\(path).\(named[0])", "only one of \(named.joined(separator: ", ")) is possible")
+        }
+        if named.first?.hasPrefix("token") == true, let node = given["user"] {
+            throw yaml.error(node, path + ".user", "leave it out: the broker takes the user from the token")
+        }
+        for (field, other) in [("certfile", "keyfile"), ("keyfile", "certfile")] where given[other] == nil {
+            if let node = given[field] { throw yaml.error(node, "\(path).\(field)", "\(other) is missing") }
+        }
     }
 
     private func urls(_ context: Node) throws(FileError) -> [String] {
@@ -153,12 +202,11 @@ private struct ContextReader {
         }
     }
 
-    private func password(mode: Int, home: String?, folder: URL) throws(FileError) -> PasswordSource? {
-        let named = Self.passwordFields.filter { given[$0] != nil }
-        guard let field = named.first, let node = given[field] else { return nil }
+    private func source(_ secret: PasswordSource.Secret, mode: Int) throws(FileError) -> PasswordSource? {
+        let field = Self.secretFields.first { $0.hasPrefix(secret.rawValue) && given[$0] != nil }
+        guard let field, let node = given[field] else { return nil }
         let place = "\(path).\(field)"
-        if named.count > 1 { throw yaml.error(node, place, "only one of \(named.joined(separator: ", ")) is possible") }
-        if field == "password_command" {
+        if field.hasSuffix("_command") {
             guard let words = yaml.texts(of: node), !words.isEmpty else {
                 throw yaml.error(node, place, "a command is expected, such as [pass, show, mq]")
             }
@@ -166,10 +214,8 @@ private struct ContextReader {
         }
         guard let text = try text(field) else { return nil }
         switch field {
-        case "password_env": return .environment(text)
-        case "password_file":
-            if text.hasPrefix("~/"), let home { return .file(home + text.dropFirst()) }
-            return .file(URL(filePath: text, relativeTo: folder).path(percentEncoded: false))
+        case "password_env", "token_env": return .environment(text)
+        case "password_file", "token_file": return try file(field).map(PasswordSource.file)
         default:
             guard mode & 0o077 == 0 else {
                 let octal = String(mode & 0o777, radix: 8)

@@ -4,9 +4,12 @@ struct Gate: Hashable, Sendable {
     var isReadOnly: Bool
     /// The endpoint's lock.
     var lock: Lock
+    /// The name of the context, if its configuration makes it read-only.
+    var readOnlyContext: String?
 
     /// Why changes are refused at a time; `nil` if they are allowed.
     func refusal(at now: Duration) -> String? {
+        if let readOnlyContext { return "\(readOnlyContext) is read-only (read_only in config.yaml)" }
         if isReadOnly { return "this console is read-only (--read-only)" }
         if lock.isClosed(at: now) { return "\(lock.name) is locked; \(opening)" }
         return nil

@@ -9,8 +9,8 @@ struct MoveUnderWay: Hashable, Sendable {
     /// Whether it was told to stop.
     var isStopping = false
 
-    /// Its progress as text, for the line that every panel shows.
-    func words(at now: Duration, stopKey: String) -> String {
+    /// Its progress as text, for the line that every panel shows. `stopKey` is nil on another broker.
+    func words(at now: Duration, stopKey: String?) -> String {
         let verb = order.keeps ? "copying" : "moving"
         let what = "\(verb) \(order.from.name) → \(order.target.words)"
         if isStopping { return "\(what): stopping after \(Figures.exact(tally.moved))" }
@@ -18,7 +18,7 @@ struct MoveUnderWay: Hashable, Sendable {
         let seconds = max(1, (now - startedAt) / .seconds(1))
         let rate = Figures.rate(Double(tally.moved) / seconds)
         let goal = order.count == MoveOrder.all ? "" : " of \(Figures.exact(order.count))"
-        return "\(what): \(Figures.exact(tally.moved))\(goal), \(rate)/s  \(stopKey) stops it"
+        return "\(what): \(Figures.exact(tally.moved))\(goal), \(rate)/s" + (stopKey.map { "  \($0) stops it" } ?? "")
     }
 }
 

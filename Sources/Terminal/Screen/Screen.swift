@@ -171,6 +171,12 @@ public final class Screen {
         return true
     }
 
+    /// Rings the terminal's bell. A terminal may flash or mark its tab instead.
+    public func ringBell() {
+        assertOpen()
+        TerminalSequences.write([0x07], to: streams.terminal)
+    }
+
     /// Draws the whole frame again, as ctrl-l does, after another program has written on the terminal.
     public func redraw() {
         assertOpen()

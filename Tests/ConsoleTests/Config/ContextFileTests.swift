@@ -86,6 +86,15 @@ func passwordSources() throws {
             "contexts.a.password_file", "only one of"
         ),
         ("contexts:\n  a:\n    url: http://x\n    password_command: []", 4, "contexts.a.password_command", "a command"),
+        ("contexts:\n  a:\n    url: http://x\n    color: pink", 4, "contexts.a.color", "red, yellow, green, blue"),
+        ("contexts:\n  a:\n    url: http://x\n    certfile: a", 4, "contexts.a.certfile", "keyfile is missing"),
+        ("contexts:\n  a:\n    url: http://x\n    user: u\n    token_env: T", 4, "contexts.a.user", "from the token"),
+        (
+            "contexts:\n  a:\n    url: http://x\n    password_env: A\n    token_env: T", 4, "contexts.a.password_env",
+            "only one of"
+        ),
+        ("notify:\n  command: echo $HOME", 2, "notify.command", "a list of program and arguments"),
+        ("notify:\n  timeout: .inf", 2, "notify.timeout", "1 to 30"),
         ("contexts: {", 2, nil, "not YAML"),
     ] as [(String, Int, String?, String)])
 func badContexts(text: String, line: Int, field: String?, reason: String) {
@@ -96,6 +105,36 @@ func badContexts(text: String, line: Int, field: String?, reason: String) {
         let isRight = error.line == line && error.field == field && error.reason.contains(reason)
         if !isRight { Issue.record("\(error)") }
         return isRight && !error.description.contains("s3cret")
+    }
+}
+
+@Test("a context names its colour, its token and its certificates, whose paths begin at the file's folder")
+func secureContext() throws {
+    let context = try parse(
+        "contexts:\n  a: {url: https://x, color: red, token_file: t, cacertfile: ca.pem, certfile: ~/c, keyfile: /k}"
+    ).contexts[0]
+    #expect(context.color == .red && context.token == .file("/etc/warren/t") && context.password == nil)
+    #expect([context.authorities, context.certificate, context.key] == ["/etc/warren/ca.pem", "/home-of-ops/c", "/k"])
+}
+
+@Test("the bell rings unless it is switched off or a command takes its place")
+func notifySection() throws {
+    #expect(try parse("contexts: {}").notify == Notify())
+    #expect(try !parse("notify: {bell: false}").notify.isOn)
+    let notify = try parse("notify: {command: [logger, -t, mq], timeout: 2}").notify
+    #expect(!notify.ringsBell && notify.command == ["logger", "-t", "mq"] && notify.timeout == .seconds(2))
+    #expect(try notify.pollsEverywhere && parse("notify: {command: [logger], bell: true}").notify.ringsBell)
+}
+
+@Test("while the console is open a password command has no terminal: it leads a session, and its streams are not ours")
+func passwordCommandInBackground() async throws {
+    // The first and the sixth field are the process and its session (proc(5)).
+    let script = "set -- $(cat /proc/$$/stat); echo $(($1 - $6)) $(readlink /proc/$$/fd/2) $(wc -c)"
+    #expect(try await PasswordSource.command([script]).readInBackground(environment: [:]) == "0 /dev/null 0")
+    await #expect {
+        try await PasswordSource.command(["false s3cret"]).readInBackground(.token, environment: [:])
+    } throws: {
+        "\($0)" == "token_command false: ended with status 1; run it in a shell to see why"
     }
 }
 
@@ -174,7 +213,7 @@ func passwordCommandHangs() {
         (PasswordSource.environment("MQ"), "password_env MQ: it is not set"),
         (.file("/nonexistent/mq"), "password_file /nonexistent/mq: the file cannot be read"),
         (.file("/dev/null"), "password_file /dev/null: its first line is empty"),
-        (.command(["exit 3"]), "password_command exit 3: ended with status 3"),
+        (.command(["exit 3"]), "password_command exit: ended with status 3"),
         (.command(["no-such-program-here", "x"]), "password_command no-such-program-here: ended with status 127"),
         (.command(["true", "x"]), "password_command true: its first line is empty"),
         (.command(["head", "-c", "5000", "/dev/zero"]), "at most 4096 bytes"),

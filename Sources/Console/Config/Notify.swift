@@ -1,0 +1,49 @@
+import Yams
+
+/// How the console tells of a problem that appears: `notify` in the configuration.
+///
+/// ```yaml
+/// notify:
+///   command: [mail, -s, RabbitMQ, ops@example.org]   # program and arguments; no shell reads them
+///   timeout: 10     # seconds for the command
+///   bell: false     # default: true unless there is a command
+/// ```
+public struct Notify: Hashable, Sendable {
+    /// Whether the terminal's bell rings.
+    public var ringsBell = true
+    /// The program to run, and its arguments; empty for none.
+    public var command: [String] = []
+    /// After this time the command is killed.
+    public var timeout: Duration = .seconds(10)
+    /// Whether exchanges and channels are polled on every panel, to find their problems. That costs the broker two more
+    /// lists, so only a user who has written `notify` gets it.
+    public var pollsEverywhere = false
+
+    /// Rings the bell for problems in the data that the console loads anyway.
+    public init() {}
+
+    /// Whether it does anything.
+    var isOn: Bool { ringsBell || !command.isEmpty }
+}
+
+extension Notify {
+    init(_ node: Node, in yaml: YAMLFile) throws(FileError) {
+        self.init()
+        let given = try yaml.fields(of: node, at: "notify", allowed: ["bell", "command", "timeout"])
+        if let node = given["command"] {
+            guard node.sequence != nil, let words = yaml.texts(of: node), !words.isEmpty else {
+                throw yaml.error(
+                    node, "notify.command", "a list of program and arguments is expected, such as [logger, -t, warren]")
+            }
+            command = words.map(\.text)
+        }
+        ringsBell = given["bell"] == nil ? command.isEmpty : try yaml.flag(given["bell"], at: "notify.bell")
+        if let node = given["timeout"] {
+            guard let seconds = node.float, (1...30).contains(seconds) else {
+                throw yaml.error(node, "notify.timeout", "use 1 to 30 seconds")
+            }
+            timeout = .seconds(seconds)
+        }
+        pollsEverywhere = isOn
+    }
+}

@@ -1,0 +1,40 @@
+import Management
+import Monitor
+import Terminal
+
+/// The effects that concern other brokers, and the call for problems.
+extension Session {
+    /// Opens a context and waits until it answers.
+    func openContext(_ name: String, _ ticket: Ticket) {
+        Task { [directory, mailbox] in mailbox.post(.contextOpened(ticket, await directory.reach(name))) }
+    }
+
+    /// Starts or ends the polling for the board. Each context has a task of its own, so a slow one delays no other.
+    mutating func pollContexts(_ isWanted: Bool) {
+        board?.cancel()
+        board = nil
+        guard isWanted else { return }
+        board = Task { [directory, mailbox, names = broker.settings.contexts.map(\.name)] in
+            await withDiscardingTaskGroup { group in
+                for name in names {
+                    group.addTask { await directory.watch(name) { mailbox.post(.glance(of: name, $0)) } }
+                }
+            }
+        }
+    }
+
+    /// Rings the bell and runs the command, as far as the user wants them.
+    func notify(_ notice: Notice) {
+        guard let notify = broker.settings.notify else { return }
+        if notify.ringsBell { screen.ringBell() }
+        guard let command = notice.command(notify) else { return }
+        Task { [mailbox] in
+            do throws(Subprocess.Failure) {
+                _ = try await onNewThread { () throws(Subprocess.Failure) in try command.run() }
+            } catch {
+                mailbox.post(
+                    .trouble("notify command \(command.words[0]): \(error.reason). Not told: \(notice.summary)"))
+            }
+        }
+    }
+}

@@ -1,0 +1,138 @@
+import Management
+import Monitor
+
+/// What the console knows of each context.
+struct Board: Sendable {
+    /// The place of the lines in a ``MonitorState``, where lists find their objects. No endpoint has this list: the
+    /// console puts it there.
+    static let list = PolledList<[BoardLine]>("contexts", isSupported: { _ in false }, fetch: { _, _ in [] })
+
+    /// How the user gets contexts.
+    static let howToAdd =
+        "Name your brokers in ~/.config/warren/config.yaml: contexts: {prod: {url: https://mq.example}}"
+
+    private(set) var lines: [BoardLine]
+    /// Since when the contexts are polled; nil while they are not.
+    var polledSince: Duration?
+
+    init(_ settings: ConsoleSettings) {
+        lines = settings.contexts.map { BoardLine(label: $0, isShown: $0 == settings.context) }
+    }
+
+    subscript(ref: ObjectRef) -> BoardLine? { lines.first { $0.label.name == ref.id.name } }
+
+    /// Stores an answer. After a failure the line keeps its last figures.
+    mutating func take(_ result: Result<BrokerGlance, EndpointError>, of context: String, at now: Duration) {
+        guard let place = lines.firstIndex(where: { $0.label.name == context }) else { return }
+        lines[place].answeredAt = now
+        switch result {
+        case .success(let glance):
+            (lines[place].glance, lines[place].sampledAt, lines[place].error) = (glance, now, nil)
+        case .failure(let error): lines[place].error = error
+        }
+    }
+}
+
+/// One context on the board.
+struct BoardLine: Sendable {
+    /// The state of a broker in a word or two.
+    enum Health: String, Sendable {
+        case ok, alarm, slow, unreachable, refused
+        case nodeDown = "node down"
+        case noLogin = "no login"
+        /// It answers, but does not show this user the state of its nodes.
+        case answers
+        /// No answer or failure has arrived yet.
+        case waiting
+
+        var role: ThemeRole {
+            switch self {
+            case .ok: .good
+            case .answers, .waiting: .dim
+            case .slow: .warning
+            case .alarm, .nodeDown, .unreachable, .refused, .noLogin: .critical
+            }
+        }
+    }
+
+    let label: ContextLabel
+    /// Whether it is the context that the console is on.
+    let isShown: Bool
+    /// The last figures, and when they arrived.
+    var glance: BrokerGlance?
+    var sampledAt: Duration?
+    /// Why the last attempt failed; nil if it succeeded.
+    var error: EndpointError?
+    /// When the last attempt ended.
+    var answeredAt: Duration?
+
+    /// The endpoint that answered, or else the first one.
+    var address: String { glance?.endpoint ?? label.address }
+
+    /// The alarms of its nodes, each kind once; nil if they are unknown.
+    var alarms: [String]? {
+        guard let nodes = glance?.nodes else { return nil }
+        let alarms = Set(nodes.flatMap(NodeRows.alarms)).sorted()
+        return alarms.isEmpty && !nodes.contains(where: \.hasFigures) ? nil : alarms
+    }
+
+    /// Its health by the last attempt.
+    var health: Health {
+        switch error {
+        case .notBegun?: return .noLogin
+        case .unauthorized?, .forbidden?: return .refused
+        case _?: return .unreachable
+        case nil: break
+        }
+        guard let glance else { return .waiting }
+        if glance.nodes?.contains(where: { $0.running == false }) == true { return .nodeDown }
+        return alarms.map { $0.isEmpty ? .ok : .alarm } ?? .answers
+    }
+
+    /// Its problems by the last attempt, and those of its nodes by the last figures.
+    var problems: [Problem] {
+        (error.map { [Problem(lost: $0)] } ?? []) + (glance?.nodes ?? []).flatMap(Problem.all)
+    }
+}
+
+extension ConsoleState {
+    /// Whether a line has missed two refreshes.
+    func isOld(_ line: BoardLine) -> Bool {
+        line.error != nil || now - (line.sampledAt ?? now) > GlanceReader.interval * 2 + .seconds(1)
+    }
+
+    /// The health of a line now: a broker that was well is slow once its figures have been due for long.
+    func health(of line: BoardLine) -> BoardLine.Health {
+        guard line.health.role != .critical, let since = board.polledSince else { return line.health }
+        return now - max(since, line.sampledAt ?? since) > GlanceReader.interval * 2 + .seconds(1) ? .slow : line.health
+    }
+}
+
+extension BoardLine: Filterable {
+    var filterName: String { label.name }
+
+    static let filterFields: [FilterField<BoardLine>] = [
+        .text("name", "the context's name") { $0.label.name },
+        .text("health", "ok, alarm, unreachable …") { $0.health.rawValue },
+        .text("product", "RabbitMQ, LavinMQ or Warren") { $0.glance?.capabilities.product.name },
+        .text("version", "the product's version") { $0.glance?.capabilities.version },
+        .text("address", "the endpoint that answered", \.address),
+        .count("ready", "messages ready") { $0.glance?.overview.queueTotals.messagesReady?.value },
+        .count("unacked", "messages unacknowledged") { $0.glance?.overview.queueTotals.messagesUnacknowledged?.value },
+        .count("queues", "queues") { $0.glance?.overview.objectTotals.queues },
+    ]
+}
+
+extension BoardLine: Encodable {
+    private enum CodingKeys: String, CodingKey { case name, endpoint, health, error, overview, nodes }
+
+    func encode(to encoder: any Encoder) throws {
+        var container = encoder.container(keyedBy: CodingKeys.self)
+        try container.encode(label.name, forKey: .name)
+        try container.encode(address, forKey: .endpoint)
+        try container.encode(health.rawValue, forKey: .health)
+        try container.encodeIfPresent(error?.contextWords, forKey: .error)
+        try container.encodeIfPresent(glance?.overview, forKey: .overview)
+        try container.encodeIfPresent(glance?.nodes, forKey: .nodes)
+    }
+}

@@ -1,0 +1,43 @@
+import Terminal
+
+/// Problems that have appeared together, as the user's command gets them. Its texts contain no control characters.
+public struct Notice: Hashable, Sendable {
+    private static let mostLines = 50
+    private static let longestLine = 300
+
+    /// The contexts that have the problems.
+    let contexts: [String]
+    /// The number of problems.
+    let count: Int
+    /// The worst problems, each after the name of its context.
+    let lines: [String]
+
+    /// The worst problem, and how many more there are.
+    var summary: String { lines[0] + (count > 1 ? " (and \(Figures.exact(count - 1)) more)" : "") }
+
+    /// Nil without problems. `shown` names the context on the screen.
+    init?(_ problems: [ProblemWatch.Found], on shown: String) {
+        guard !problems.isEmpty else { return nil }
+        func context(_ found: ProblemWatch.Found) -> String {
+            if case .context(let name) = found.source { name } else { shown }
+        }
+        contexts = Set(problems.map(context)).sorted()
+        count = problems.count
+        lines = problems.prefix(Self.mostLines).map {
+            String("\(context($0)): \($0.problem.text)".visible.unicodeScalars.prefix(Self.longestLine))
+        }
+    }
+
+    /// The user's command with the facts in its environment and on its standard input; nil if there is no command. Names
+    /// from the broker never become arguments.
+    func command(_ notify: Notify) -> Subprocess? {
+        guard !notify.command.isEmpty else { return nil }
+        let rest = count > lines.count ? ["and \(Figures.exact(count - lines.count)) more"] : []
+        var command = Subprocess(words: notify.command, limit: notify.timeout, isOutputKept: false)
+        command.input = (lines + rest).joined(separator: "\n") + "\n"
+        command.environment["WARREN_SUMMARY"] = summary
+        command.environment["WARREN_PROBLEMS"] = "\(count)"
+        command.environment["WARREN_CONTEXTS"] = contexts.joined(separator: " ")
+        return command
+    }
+}

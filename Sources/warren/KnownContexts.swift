@@ -1,0 +1,54 @@
+import Console
+import Foundation
+import Management
+
+/// The contexts of the configuration, as a console uses them beside the broker that it starts on.
+struct KnownContexts {
+    private let display: DisplayOptions
+    private let file: Result<ContextFile, FileError>
+    private var labels: [ContextLabel]
+
+    /// Reads the configuration. An error in it is shown in the console: the first broker may need no configuration.
+    init(_ display: DisplayOptions) {
+        self.display = display
+        file = Result { () throws(FileError) in
+            try ContextFile.load(path: nil, environment: ProcessInfo.processInfo.environment)
+        }
+        labels = ((try? file.get().contexts) ?? []).map(ContextLabel.init)
+    }
+
+    /// Adds the broker that the console starts on, and returns it with the names of the others.
+    mutating func add(first broker: ConsoleBroker) -> ConsoleBroker {
+        var broker = broker
+        let address = broker.endpoints[0].address
+        let name = broker.settings.isEmbedded ? "embedded" : String(address.split(separator: "://").last ?? "")
+        let label = broker.settings.context ?? ContextLabel(name, address: address, beside: labels)
+        labels = [label] + labels.filter { $0.name != label.name }
+        broker.settings.context = label
+        complete(&broker.settings)
+        if case .failure(let error) = file { broker.settings.problems.append(error) }
+        return broker
+    }
+
+    /// The settings for a board without a console. Throws if the configuration has an error or no context.
+    func boardSettings() throws -> ConsoleSettings {
+        if case .failure(let error) = file { throw Failure("\(error)", .usage) }
+        guard !labels.isEmpty else { throw Failure("there are no contexts in \(try file.get().file)", .usage) }
+        var settings = try display.settings()
+        complete(&settings)
+        return settings
+    }
+
+    /// Opens a context without the terminal.
+    @Sendable func open(_ name: String) async throws -> ConsoleBroker {
+        var broker = try await RemoteTarget(opening: file.get().context(named: name)).broker(display)
+        complete(&broker.settings)
+        return broker
+    }
+
+    private func complete(_ settings: inout ConsoleSettings) {
+        settings.contexts = labels
+        // The demo has problems on purpose.
+        settings.notify = settings.hasTour ? nil : (try? file.get().notify) ?? Notify()
+    }
+}

@@ -1,0 +1,129 @@
+import AMQPClient
+import Console
+import Foundation
+import Management
+import ManagementClient
+import Moving
+import Synchronization
+
+/// A remote broker: its endpoints with the settings that belong to them.
+struct RemoteTarget {
+    /// What a context or the command line says of a broker.
+    struct Plan {
+        var context: Context?
+        var urls: [String]
+        var amqpURLs: [String]
+        /// Where the user has written the AMQP addresses, for errors.
+        var amqpName: String
+        var allowsInsecure: Bool
+        var tls: ClientTLSFiles
+        /// The variables that may give user and password.
+        var environment: [String: String]
+        /// The password from the context's source.
+        var password: String?
+        /// A token that was read already.
+        var firstToken: String?
+
+        init(_ context: Context?, environment: [String: String]) {
+            self.context = context
+            self.environment = environment
+            (urls, amqpURLs, amqpName) = (
+                context?.urls ?? [], context?.amqpURLs ?? [], "amqp of \(context?.name ?? "")"
+            )
+            allowsInsecure = context?.isInsecure == true
+            tls = ClientTLSFiles(
+                authorities: context?.authorities, certificate: context?.certificate, key: context?.key)
+        }
+    }
+
+    let endpoints: [RemoteEndpoint]
+    let context: Context?
+    let lock: Lock
+    /// The AMQP addresses through which messages are moved.
+    let amqp: AMQPAddresses
+
+    /// Makes the endpoints; nothing is sent yet.
+    init(_ plan: Plan) throws {
+        var environment = plan.environment
+        if let user = plan.context?.user { environment[Credentials.userVariable] = user }
+        if let password = plan.password { environment[Credentials.passwordVariable] = password }
+        let token = plan.context?.token.map { Self.token(from: $0, first: plan.firstToken) }
+        let places = try plan.urls.map { text in
+            let url = try EndpointURL(text)
+            if url.hasPassword {
+                Main.standardError(
+                    "warren: the password in the URL of \(url.address) shows in process lists; "
+                        + "set \(Credentials.passwordVariable) instead")
+            }
+            let credentials = try token.map(Credentials.init) ?? Credentials(for: url, environment: environment)
+            let endpoint = try RemoteEndpoint(
+                url, credentials: credentials, allowInsecure: plan.allowsInsecure, tls: plan.tls)
+            return AMQPAddresses.Place(endpoint: endpoint, url: url, credentials: credentials)
+        }
+        guard let first = places.first else { throw ConfigurationError.notAnAddress }
+        endpoints = places.map(\.endpoint)
+        context = plan.context
+        lock = Lock(
+            name: context?.name ?? first.url.host, isLoopback: places.allSatisfy(\.url.isLoopback),
+            locked: context?.isLocked)
+        amqp = AMQPAddresses(
+            named: try Self.namedAddresses(plan, first.credentials), places: places,
+            allowsInsecure: plan.allowsInsecure, tls: plan.tls)
+    }
+
+    /// Opens a context while the console is on the screen. The options of the command line, `WARREN_USER` and
+    /// `WARREN_PASSWORD` are not used: they were meant for the broker that the console started on.
+    init(opening context: Context) async throws {
+        var plan = Plan(context, environment: [:])
+        plan.password = try await context.password?.readInBackground(environment: ProcessInfo.processInfo.environment)
+        do {
+            try self.init(plan)
+        } catch ConfigurationError.passwordMissing(let user) {
+            throw Failure("no password for user '\(user)'; add password_command, password_file or password_env", .usage)
+        } catch ConfigurationError.insecure(let address) {
+            throw Failure("\(address) would show the password to the network; use https, or add insecure: true", .usage)
+        }
+    }
+
+    /// The broker for the console. `display` has the options that hold for every broker.
+    func broker(_ display: DisplayOptions) throws -> ConsoleBroker {
+        var settings = try display.settings(theme: context?.theme)
+        settings.context = context.map(ContextLabel.init)
+        settings.lock = lock
+        settings.isReadOnly = settings.isReadOnly || context?.isReadOnly == true
+        settings.queues.vhost = context?.vhost
+        let probe = amqp.named.isEmpty ? nil : CanaryProbe(addresses: amqp.find)
+        settings.canary = probe.map { _ in CanaryProbe.name() }
+        return ConsoleBroker(
+            endpoints: endpoints, settings: settings, interval: display.interval ?? context?.refresh ?? .seconds(1),
+            mover: MessageMover(fallback: ShovelMover(endpoints: endpoints), addresses: amqp.find), probe: probe)
+    }
+
+    private static func token(from source: PasswordSource, first: String?) -> BearerToken {
+        let first = Mutex(first)
+        return BearerToken {
+            if let token = first.withLock({ $0.take() }) { return token }
+            return try await source.readInBackground(.token, environment: ProcessInfo.processInfo.environment)
+        }
+    }
+
+    /// The AMQP addresses that the user has given. An address without a user gets that of the management API.
+    private static func namedAddresses(_ plan: Plan, _ credentials: Credentials) throws -> [AMQPURI] {
+        let addresses: [AMQPURI]
+        do {
+            addresses = try plan.amqpURLs.map {
+                try AMQPURI($0, user: credentials.user, password: credentials.password)
+            }
+        } catch {
+            throw Failure("\(plan.amqpName): \(error)", .usage)
+        }
+        // Do not send the password unencrypted to another machine.
+        let open = addresses.first { $0.tls == nil && !EndpointURL.isLoopback($0.host) }
+        if !plan.allowsInsecure, let open {
+            throw Failure(
+                "\(plan.amqpName): \(open) is not encrypted, which would show the password to the network; use amqps, or "
+                    + "allow it with --insecure", .usage)
+        }
+        return addresses.map { $0.using(plan.tls) }
+    }
+}
