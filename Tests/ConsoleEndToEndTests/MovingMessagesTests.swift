@@ -183,7 +183,7 @@ struct EncryptedMoveTests {
 
 extension TmuxSession {
     /// Moves all messages of a queue to another one by keystroke.
-    fileprivate func move(_ from: String, to: String) async throws {
+    func move(_ from: String, to: String) async throws {
         try press("2")
         try press("/")
         try type(from)

@@ -25,16 +25,17 @@ public final class TestBroker: Sendable {
 
     /// Starts a RabbitMQ of the test's own: one node, or a cluster of nodes named rabbit1@localhost and so on. Management
     /// is always among its plugins. With `data` it keeps its data there, so that another start with the same folder and
-    /// ports is a restart.
+    /// ports is a restart. `config` has further lines of its `rabbitmq.conf`.
     public static func rabbitMQ(
         _ release: RabbitMQRelease = .v3_10, nodes: Int = 1, plugins: [String] = [], amqpPort: Int = 0,
-        httpPort: Int = 0, data: String? = nil
+        httpPort: Int = 0, config: [String] = [], data: String? = nil
     ) async throws -> TestBroker {
         let command = [
             Repository.python, Repository.script("rabbitmq.py"), "--release", release.rawValue, "--nodes", "\(nodes)",
             "--plugins", plugins.joined(separator: ","), "--amqp-port", "\(amqpPort)", "--http-port", "\(httpPort)",
         ]
-        return try await TestBroker(ChildProcess(command + (data.map { ["--data", $0] } ?? [])))
+        let options = config.flatMap { ["--config", $0] } + (data.map { ["--data", $0] } ?? [])
+        return try await TestBroker(ChildProcess(command + options))
     }
 
     /// Starts `warren serve` on free ports. With `data` it keeps its data there, so that another start is a restart;

@@ -1,6 +1,7 @@
 """Runs a throw-away RabbitMQ, or a cluster of several nodes, until standard input closes.
 
     rabbitmq.py [--release 3.10|4.0|4.3] [--nodes N] [--plugins NAME,…] [--amqp-port P] [--http-port H] [--data DIR]
+                [--config LINE]…
 
 Prints the line that `warren serve` prints as well, and more: `ready amqp=HOST:PORT[,…] http=HOST:PORT[,…]
 prometheus=HOST:PORT[,…] pids=PID[,…]`, prometheus with the plugin `rabbitmq_prometheus` alone. Everything is its own: node names, ports, epmd, cookie and
@@ -97,6 +98,7 @@ class Node:
         self.http_port = http_port
         self.dist_port, self.stream_port, self.prometheus_port = free_ports(3)
         self.plugins = ["rabbitmq_management", *plugins]
+        self.config = []
         self.process = None
 
     def start(self, home, epmd, peers):
@@ -137,6 +139,7 @@ class Node:
                 f"listeners.tcp.local = 127.0.0.1:{self.amqp_port}\n"
                 f"management.tcp.ip = 127.0.0.1\nmanagement.tcp.port = {self.http_port}\n"
                 "disk_free_limit.absolute = 1MB\n")
+            file.writelines(f"{line}\n" for line in self.config)
             if "rabbitmq_stream" in self.plugins:
                 file.write(f"stream.listeners.tcp.local = 127.0.0.1:{self.stream_port}\n")
             if "rabbitmq_prometheus" in self.plugins:
@@ -216,6 +219,8 @@ class Cluster:
                 Node(release, plugins, f"rabbit{n + 1}@localhost", os.path.join(data, f"node{n + 1}"), ports[n],
                      ports[arguments.nodes + n])
                 for n in range(arguments.nodes)]
+        for node in self.nodes:
+            node.config = arguments.config
         self.epmd_port = free_ports(1)[0]
         self.epmd = None
 
@@ -299,6 +304,7 @@ def main():
     parser.add_argument("--release", choices=rabbitmq_release.RELEASES, default="3.10")
     parser.add_argument("--nodes", type=int, default=1)
     parser.add_argument("--plugins", default="", help="beside rabbitmq_management")
+    parser.add_argument("--config", action="append", default=[], help="a further line of rabbitmq.conf")
     parser.add_argument("--amqp-port", type=int, default=0)
     parser.add_argument("--http-port", type=int, default=0)
     parser.add_argument("--data")
