@@ -40,6 +40,8 @@ struct ContextsTests {
                   command: [tee, "\(folder.path)/told"]
                 """)
         _ = try Command.output(["mkfifo", folder.path + "/fifo"])
+        // A problem in the first list of queues would not be new.
+        try await run("queues", in: terminal, until: "There are no queues")
         for uri in [embedded, production.uri] {
             try Clients.declare("orders", at: uri)
             try Clients.publish(3, to: "orders", at: uri)

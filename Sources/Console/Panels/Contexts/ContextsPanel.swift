@@ -30,7 +30,7 @@ private func contextDetail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDet
     detail.add("cluster", line.glance?.overview.clusterName)
     detail.add("product", line.glance.map { "\($0.capabilities.product.name) \($0.capabilities.version)" })
     detail.add("user", line.glance?.capabilities.user?.name)
-    detail.add("read-only", flag: line.label.isReadOnly || state.settings.isReadOnly && line.isShown)
+    detail.add("read-only context", flag: line.label.isReadOnly)
     guard let nodes = line.glance?.nodes else { return detail }
     detail.head("NODES \(nodes.count)")
     for node in nodes {
