@@ -64,13 +64,14 @@ struct ContextsTests {
         try await run("purge orders", in: terminal, until: "production is locked")
         try await run("unlock production", in: terminal, until: "is unlocked")
         try await run("purge orders", in: terminal, until: " on production ")
-        try await terminal.confirm("Purge")
+        try await terminal.focus("Purge")
+        try await terminal.press("Enter", until: "the end of the dialog") { Focus(on: $0).button == nil }
         try await eventually("the purge") { try Clients.look(at: "orders", at: production.uri).ready == 0 ? true : nil }
         #expect(try Clients.look(at: "orders", at: embedded).ready == 3)
 
         try terminal.press("q")
         try await terminal.wait(forText: "The broker runs in this process")
-        try await terminal.confirm("Stay")
+        try await terminal.press("Escape", until: "the end of the question") { Focus(on: $0).button == nil }
         try await run("context embedded", in: terminal, until: "Now on embedded")
     }
 
