@@ -56,7 +56,7 @@ extension RemoteEndpoint {
 }
 
 /// The body of `PUT /api/policies/VHOST/NAME`.
-private struct SetPolicyBody: Encodable {
+struct SetPolicyBody: Encodable {
     var pattern: String
     var appliesTo: String
     var priority: Int
@@ -76,7 +76,7 @@ private struct SetPolicyBody: Encodable {
 }
 
 extension String {
-    fileprivate var withoutEscapes: String {
+    var withoutEscapes: String {
         split(separator: "&lt;", omittingEmptySubsequences: false).joined(separator: "<")
             .split(separator: "&gt;", omittingEmptySubsequences: false).joined(separator: ">")
             .split(separator: "&amp;", omittingEmptySubsequences: false).joined(separator: "&")

@@ -6,11 +6,21 @@ public protocol Configuring: Sendable {
     func settings(_ kinds: [Setting.Kind], vhost: String?, name: String?) async throws(EndpointError) -> [Setting]
 
     /// Stores settings, in place of those with the same IDs. Nothing is stored if one of them is
-    /// ``EndpointError/refused(_:reason:)``, or if its vhost or user is ``EndpointError/notFound(_:)``.
+    /// ``EndpointError/refused(_:reason:)``, or if its vhost or user is ``EndpointError/notFound(_:)``. A remote endpoint
+    /// sends them one by one, so those before the error stay.
     func set(_ settings: [Setting]) async throws(EndpointError)
 
     /// Removes settings. One that is not there is no error.
     func clear(_ ids: [Setting.ID]) async throws(EndpointError)
+
+    /// The parameters of all components in one vhost, or in all. Their values may hold passwords.
+    func runtimeParameters(vhost: String?) async throws(EndpointError) -> [ParameterInfo]
+
+    /// Stores a parameter, in place of the one with the same vhost, component and name.
+    func setRuntimeParameter(_ parameter: ParameterInfo, vhost: String) async throws(EndpointError)
+
+    /// Removes a parameter. One that is not there is no error.
+    func clearRuntimeParameter(component: String, _ id: ObjectID) async throws(EndpointError)
 
     /// The definitions of the broker, or of one vhost.
     func definitions(vhost: String?) async throws(EndpointError) -> BrokerDefinitions
@@ -20,6 +30,32 @@ public protocol Configuring: Sendable {
     /// changes if any item is ``EndpointError/refused(_:reason:)``. After another error a part may be there, and the
     /// same call adds the rest.
     func add(_ definitions: BrokerDefinitions, vhost: String?) async throws(EndpointError)
+}
+
+/// For a broker without plugins, whose only parameters are limits and operator policies.
+extension Configuring {
+    /// The limits of vhosts and the operator policies, in the form of parameters.
+    public func runtimeParameters(vhost: String?) async throws(EndpointError) -> [ParameterInfo] {
+        try await settings([.vhostLimit, .operatorPolicy], vhost: vhost, name: nil).parameters
+    }
+
+    /// Stores the settings that the parameter stands for, and removes those that only its old value had.
+    public func setRuntimeParameter(_ parameter: ParameterInfo, vhost: String) async throws(EndpointError) {
+        let new = try parameter.settings(in: vhost)
+        let old = try await settingIDs(component: parameter.component, ObjectID(vhost: vhost, name: parameter.name))
+        try await set(new)
+        try await clear(old.filter { !new.map(\.id).contains($0) })
+    }
+
+    /// Removes the settings that the parameter stands for.
+    public func clearRuntimeParameter(component: String, _ id: ObjectID) async throws(EndpointError) {
+        try await clear(try await settingIDs(component: component, id))
+    }
+
+    private func settingIDs(component: String, _ id: ObjectID) async throws(EndpointError) -> [Setting.ID] {
+        try await runtimeParameters(vhost: id.vhost).first { $0.component == component && $0.name == id.name }?
+            .settings(in: id.vhost).map(\.id) ?? []
+    }
 }
 
 /// An endpoint that a server offers to the broker's users, each with their own rights.

@@ -1,0 +1,48 @@
+extension String {
+    /// What the screen and the logs show in place of a password.
+    public static let hiddenPassword = "***"
+
+    /// The text without the passwords of the URIs in it: `amqp://app:***@host/%2F?password=***`.
+    ///
+    /// The result is for people only, and must never be sent to a broker. A password ends at the last `@` before the
+    /// next URI, because people do not always escape `@`, `/` or a space in it. In doubt too much is hidden.
+    public var hidingPasswords: String {
+        let parts = split(separator: "://", omittingEmptySubsequences: false)
+        return (parts.prefix(1).map(String.init) + parts.dropFirst().map(Self.hidingPasswords(behindScheme:)))
+            .joined(separator: "://")
+    }
+
+    private static func hidingPasswords(behindScheme text: Substring) -> String {
+        var text = String(text)
+        if let end = text.lastIndex(of: "@"), let colon = text[..<end].firstIndex(of: ":") {
+            text = text[...colon] + hiddenPassword + text[end...]
+        }
+        // The password of a private key is in the query (RabbitMQ, "URI Query Parameters").
+        let pieces = text.split(separator: "password=", omittingEmptySubsequences: false)
+        let rests = pieces.dropFirst().map { hiddenPassword + $0.drop { !"&\" ".contains($0) } }
+        return (pieces.prefix(1).map(String.init) + rests).joined(separator: "password=")
+    }
+}
+
+extension JSONValue {
+    /// The value without the passwords of its URIs, and without the values of fields that are named like a secret. For
+    /// people only, as ``Swift/String/hidingPasswords`` is.
+    public var hidingPasswords: JSONValue {
+        switch self {
+        case .string(let text): .string(text.hidingPasswords)
+        case .array(let values): .array(values.map(\.hidingPasswords))
+        case .object(let fields):
+            .object(
+                Dictionary(
+                    uniqueKeysWithValues: fields.map { name, value in
+                        (name, Self.isSecret(name) ? .string(.hiddenPassword) : value.hidingPasswords)
+                    }))
+        case .null, .bool, .integer, .number: self
+        }
+    }
+
+    /// Whether the name of a field or of a parameter says that its value is a secret.
+    public static func isSecret(_ name: String) -> Bool {
+        ["password", "secret", "token"].contains { name.lowercased().contains($0) }
+    }
+}
