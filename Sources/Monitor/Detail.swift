@@ -8,6 +8,8 @@ public enum DetailTarget: Hashable, Sendable {
     case quorumQueue(ObjectID)
     /// An exchange: the bindings to it and from it.
     case exchange(ObjectID)
+    /// A permission: what it allows with each queue and exchange of its vhost.
+    case permission(PermissionInfo)
     /// A channel by its name: its consumers.
     case channel(String)
     /// All bindings of a vhost; nil for all vhosts.
@@ -22,6 +24,8 @@ public struct Detail: Hashable, Sendable {
     public var incoming: [BindingInfo] = []
     /// Bindings that lead from it; for a topology, all bindings.
     public var outgoing: [BindingInfo] = []
+    /// What a permission allows with each queue and exchange of its vhost.
+    public var rights: [ObjectRights] = []
     /// The channel with its consumers.
     public var channel: ChannelInfo?
     /// The state that each member of a quorum queue reports of itself.
@@ -56,6 +60,8 @@ public struct Detail: Hashable, Sendable {
         case .exchange(let id):
             detail.outgoing = try await endpoint.bindings(.fromExchange(id))
             detail.incoming = try await endpoint.bindings(.toExchange(id))
+        case .permission(let permission):
+            detail.rights = try await ObjectRights.read(endpoint, permission)
         case .topology(let vhost):
             detail.outgoing = try await endpoint.bindings(.all(vhost: vhost))
         case .channel(let name):

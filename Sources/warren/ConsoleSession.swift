@@ -1,5 +1,6 @@
 import Console
 import Foundation
+import Management
 import Terminal
 
 #if canImport(Glibc)
@@ -29,7 +30,9 @@ struct ConsoleSession {
         var contexts = KnownContexts(display)
         let first = contexts.add(first: broker)
         let end = try await onItsOwnThread { [contexts] in
-            try ConsoleRunner(broker: first, options: ConsoleOptions(actionLog: log), open: contexts.open).run()
+            var options = ConsoleOptions(actionLog: log)
+            options.otherBrokers = { other throws(EndpointError) in try await other.definitions() }
+            return try ConsoleRunner(broker: first, options: options, open: contexts.open).run()
         }
         switch end {
         case .quit:

@@ -56,6 +56,7 @@ struct ActionCheck {
             #expect(press().contains { if case .list(let page) = $0 { page.vhost == nil } else { false } })
         case .declareQueue, .declareExchange, .bind, .publish, .getMessages, .move, .setPolicy: checkForm()
         case .purgeQueue, .deleteQueue, .deleteExchange, .closeConnection, .clearPolicy: checkConfirmation()
+        case _ where Self.administration[action] != nil: try checkAdministration()
         case .unbind:
             _ = press()
             #expect(state.receipt?.text.hasPrefix("unbind: choose a binding") == true)

@@ -21,6 +21,7 @@ struct Screens {
         ("channels", .channels, []), ("channel", .channels, ["j", .enter]), ("nodes", .nodes, []),
         ("node", .nodes, [.enter]), ("help", .queues, ["?"]), ("actions", .queues, ["a"]), ("purge", .queues, ["p"]),
         ("declare", .queues, ["c"]), ("filter", .queues, ["/", "o", "r"]),
+        ("users", .users, []), ("permissions", .permissions, []), ("permission", .permissions, [.enter]),
         ("policies", .policies, ["j"]), ("policy", .policies, ["j", .enter]),
         ("set policy", .policies, ["j", .enter, "c"]), ("marks", .queues, [" ", " ", .control("d")]),
         ("consumers", .consumers, ["G"]), ("consumer", .consumers, ["G", .enter]),

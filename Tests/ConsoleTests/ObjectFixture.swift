@@ -20,6 +20,7 @@ extension Fixture {
             monitor[.consumers] = sample(consumerPage())
             monitor.vhosts = sample([VhostInfo(name: "/")])
             monitor.policies = sample(policies)
+            addSettings(to: &monitor)
             if var page = monitor.queues.value {
                 for place in page.items.indices where page.items[place].name.hasPrefix("orders.") {
                     page.items[place].policy = "orders"

@@ -105,8 +105,8 @@ func setAgain() throws {
 @Test("an operator's policy is not cleared under the name of another one")
 func operatorPolicyStays() throws {
     var state = try console(.policies)
-    #expect(state.press(["j", .control("d")]).isEmpty && state.dialog == nil)
-    #expect(state.lines[22].contains("change operator policies with rabbitmqctl"))
+    let selected = state.press(["j", .control("d"), .escape])
+    #expect(selected.contains { if case .reread(_, .clearOperatorPolicy(cap.id)) = $0 { true } else { false } })
     let effects = state.press(":clear-policy orders".map(Key.character) + [.enter])
     #expect(effects.contains { if case .reread(_, .clearPolicy(orders.id)) = $0 { true } else { false } })
 }

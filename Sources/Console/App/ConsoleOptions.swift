@@ -4,6 +4,8 @@ public struct ConsoleOptions: Sendable {
     public var panel: Panel
     /// Where changes are recorded.
     public var actionLog: ActionLog
+    /// Reads the definitions of a broker that is named by a URL; nil if only files and contexts can be compared.
+    public var otherBrokers: OtherBroker.Reader?
     /// Where standard output and error go while the console owns the terminal, a file of mode 0600; `nil` discards
     /// them.
     public var outputLog: String?

@@ -69,6 +69,7 @@ struct Session {
     let actionLog: ActionLog
     /// Opens the other brokers.
     let directory: BrokerDirectory
+    let brokersByURL: OtherBroker.Reader?
     /// Polls all contexts while the board is open.
     var board: Task<Void, Never>?
     /// The broker that has answered last after ``Effect/openContext(_:_:)``.
@@ -160,7 +161,7 @@ struct Session {
     private func perform(_ mutation: Mutation, shownAs address: String) -> Task<Void, Never>? {
         let (endpoint, mailbox, log) = (client.endpoint, mailbox, actionLog)
         let context = Mutation.Context(
-            endpoint: endpoint, monitor: client, probe: broker.probe, mover: broker.mover,
+            endpoint: endpoint, monitor: client, probe: broker.probe, mover: broker.mover, otherBrokers: otherBrokers,
             report: { mailbox.post(.moving($0)) })
         guard endpoint.address == address else {
             let reason = "the console has switched to another endpoint"

@@ -27,6 +27,10 @@ public struct ConsoleState: Sendable {
     /// The page of queues to ask for. Its vhost is that of every list.
     var pageRequest: QueuePageRequest
     private var lists: [Panel: ObjectList] = [:]
+    /// The vhost of the selected cell in the matrix of permissions; nil until the user chooses one.
+    var matrixVhost: String?
+    /// The last comparison of definitions.
+    var comparison = Sample<DefinitionsComparison>()
     var failover = FailoverPanel()
     /// Time of the newest loss that was announced, or that happened before the console started; nil before the first
     /// answer.

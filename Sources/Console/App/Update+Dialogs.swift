@@ -86,7 +86,7 @@ extension ConsoleState {
         closeDialog()
         // Check again before sending: the console may be read-only, or the lock may have closed while the dialog was
         // open.
-        if let refusal = gate.refusal(at: now) {
+        if !mutation.onlyReads, let refusal = gate.refusal(at: now) {
             receipt = .note("\(mutation.words.verb): \(refusal)")
             return []
         }

@@ -72,7 +72,9 @@ extension ConsoleState {
     mutating func updateOpenList() {
         var typed: String?
         if case .filter(let field) = dialog { typed = field.text }
+        // These two lists belong to the console, not to the monitor.
         monitor[Board.list] = Sample(value: board.lines)
+        monitor[.comparison] = comparison
         list.update(monitor, preview: typed, frozen: dialog?.freezesRows == true)
     }
 

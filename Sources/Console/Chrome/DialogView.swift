@@ -64,7 +64,10 @@ enum DialogView {
         let focus = confirmation.focus
         if confirmation.stops.contains(.name) {
             let reason = confirmation.typingReason == .manyMessages ? "Many messages" : "No message count yet"
-            lines += [.empty, .text("\(reason): type the queue's name to confirm.", .warning)]
+            let request =
+                confirmation.typingReason == .always
+                ? "Type the \(confirmation.mutation.words.noun)'s name" : "\(reason): type the queue's name"
+            lines += [.empty, .text("\(request) to confirm.", .warning)]
             lines.append(.field("name", confirmation.typedName, isFocused: focus == .name))
             if confirmation.refusedPaste { lines.append(.text("Type the name; pasting is disabled.", .warning)) }
         }

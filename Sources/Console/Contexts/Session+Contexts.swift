@@ -38,3 +38,19 @@ extension Session {
         }
     }
 }
+
+extension Session {
+    /// Reads the definitions of another broker. A context is opened as for a switch, so it may be the embedded broker.
+    var otherBrokers: OtherBroker.Reader {
+        { [directory, brokersByURL] other throws(EndpointError) in
+            guard !other.isURL else {
+                guard let brokersByURL else { throw .notBegun("the comparison", reason: "name a context, not a URL") }
+                return try await brokersByURL(other)
+            }
+            let endpoints = try await directory.broker(named: other.name).endpoints
+            var source = try await DefinitionsSource.read(firstOf: endpoints)
+            source.name = other.name
+            return source
+        }
+    }
+}

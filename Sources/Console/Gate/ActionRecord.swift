@@ -82,7 +82,7 @@ public struct ActionRecord: Codable, Hashable, Sendable {
             case .moved(let tally, _):
                 count = tally.moved
                 error = tally.problem
-            case .accepted, .published: break
+            case .accepted, .compared, .published: break
             }
         case .failure(let failure):
             switch failure {

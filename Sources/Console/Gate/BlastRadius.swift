@@ -7,6 +7,8 @@ public struct BlastRadius: Sendable {
 
     /// How many messages the change destroys; nil if the broker does not provide the number.
     var lostMessages: Int? = 0
+    /// Whether the user must type the object's name, however few messages are lost.
+    var needsTypedName = false
     /// Whether the broker accepts the ``Mutation/options`` for this object.
     var allowsOptions = false
     /// How to undo the change; nil if that is not possible.

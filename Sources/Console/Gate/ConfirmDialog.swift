@@ -12,8 +12,8 @@ struct ConfirmDialog: Sendable {
     /// What can have the focus.
     enum Focus: Hashable, Sendable { case cancel, option(Int), name, confirm }
 
-    /// Why the name must be typed: many messages would be lost, or their number is unknown.
-    enum TypingReason: Hashable, Sendable { case manyMessages, unknown }
+    /// Why the name must be typed: many messages would be lost, their number is unknown, or the change always asks.
+    enum TypingReason: Hashable, Sendable { case manyMessages, unknown, always }
 
     /// What is known of the object.
     enum Reading: Sendable {
@@ -89,6 +89,7 @@ struct ConfirmDialog: Sendable {
             reading = .known(radius)
             let before = typingReason
             switch radius.lostMessages.map({ $0 > BlastRadius.typedNameLimit }) {
+            case _ where radius.needsTypedName: typingReason = .always
             case true?: typingReason = .manyMessages
             case nil: typingReason = typingReason ?? .unknown
             case false?: if typingReason == .unknown { typingReason = nil }

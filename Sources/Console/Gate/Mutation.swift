@@ -29,6 +29,8 @@ public struct Mutation: Sendable {
     var willStart: @Sendable (inout ConsoleState) -> [Effect] = { _ in [] }
     /// Makes the change.
     let perform: @Sendable (Context) async throws(EndpointError) -> MutationResult
+    /// Whether ``perform`` only reads from the broker, so that a read-only or locked console allows it.
+    var onlyReads = false
     /// Whether ``Effect/stopMove`` and quitting cancel ``perform``.
     var isStoppable = false
     /// Updates the console after the receipt was written.
@@ -68,6 +70,8 @@ public struct Mutation: Sendable {
         /// The two AMQP clients; nil if no AMQP address is known.
         var probe: (any ConfirmProbing)?
         var mover: (any MessageMoving)?
+        /// Reads the definitions of another broker; nil if this console cannot reach one.
+        var otherBrokers: OtherBroker.Reader?
         /// Receives the progress of a move.
         var report: @Sendable (MoveTally) -> Void = { _ in }
 

@@ -8,6 +8,8 @@ public enum MutationResult: Hashable, Sendable {
     case removed(Int)
     /// A message was published; whether any queue took it.
     case published(routed: Bool)
+    /// Definitions were compared, perhaps after an import.
+    case compared(DefinitionsComparison)
     /// Messages were read.
     case messages([FetchedMessage])
     /// Messages were moved or copied.

@@ -43,6 +43,8 @@ struct Receipt: Hashable, Sendable {
             return Receipt(outcome: .accepted, text: "\(what): \(Figures.messages(removed)) deleted")
         case .success(.messages(let messages)):
             return Receipt(outcome: .accepted, text: "\(what): \(Figures.messages(messages.count)) read")
+        case .success(.compared(let comparison)):
+            return Receipt(outcome: .accepted, text: "\(what): \(comparison.summary)")
         case .success(.published(routed: true)):
             return Receipt(outcome: .accepted, text: "\(what): routed to at least one queue")
         case .success(.published(routed: false)):

@@ -10,6 +10,7 @@ public final class Panel: Sendable {
     public static let all: [Panel] = [
         .overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .policies, .consumers,
         .contexts,
+        .users, .permissions, .vhosts, .parameters, .definitions,
     ]
 
     /// Its name in commands, key files and snapshots.
@@ -77,7 +78,7 @@ public final class Panel: Sendable {
 
     /// A number of its objects: "1 queue", "3 of 9 queues".
     func count(_ count: Int, of total: Int) -> String {
-        let things = (total == 1 ? noun : nil) ?? name
+        let things = (total == 1 ? noun : listing?.plural) ?? name
         return count == total
             ? "\(Figures.exact(count)) \(things)" : "\(Figures.exact(count)) of \(Figures.exact(total)) \(things)"
     }

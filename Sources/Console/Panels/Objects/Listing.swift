@@ -1,10 +1,13 @@
 import Management
 import Monitor
+import Terminal
 
 /// The objects that a panel lists: where they are, and how they become rows. It hides their type from the list view.
 struct Listing: Sendable {
     /// What one of them is called: "queue".
     let noun: String
+    /// What several of them are called, if that is not the name of the panel.
+    var plural: String?
     /// The columns, from the left.
     let columns: [ObjectColumn]
     /// Sorts and filters the objects.
@@ -41,6 +44,9 @@ struct Listing: Sendable {
     let totals: @Sendable ([ObjectRow]) -> String
     /// Makes the table to export from the rows; nil to export the values by which the columns are sorted.
     let export: (@Sendable ([ObjectRow]) -> TableExport)?
+
+    /// Draws the rows in place of ``ObjectListView/drawTable(_:_:in:offset:selected:_:)``; nil for a plain table.
+    var drawTable: (@Sendable (ObjectList, ConsoleState, Rect, _ offset: Int, _ selected: Int?, inout Canvas) -> Void)?
 
     enum Preview { case detail, charts }
 

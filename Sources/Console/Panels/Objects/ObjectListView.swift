@@ -10,9 +10,9 @@ enum ObjectListView {
         let (layout, list) = (ListLayout(canvas.size), state.list)
         if let row = layout.scope { drawScope(listing, state, row: row, &canvas) }
         let area = Rect(column: 0, row: layout.heads, columns: canvas.size.columns, rows: layout.rowCount + 1)
-        drawTable(
-            list, state, in: area, offset: list.top(height: layout.rowCount),
-            selected: list.rows.isEmpty || state.isSnapshot ? nil : list.cursor, &canvas)
+        (listing.drawTable ?? drawTable)(
+            list, state, area, list.top(height: layout.rowCount),
+            list.rows.isEmpty || state.isSnapshot ? nil : list.cursor, &canvas)
         if list.rows.isEmpty { drawEmpty(listing, state, row: layout.firstRow, &canvas) }
         if let row = layout.words { drawWords(listing, state, row: row, count: layout.wordCount, &canvas) }
         if let rows = layout.preview { drawPreview(listing, state, rows, &canvas) }

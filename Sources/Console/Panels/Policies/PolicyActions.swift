@@ -5,7 +5,7 @@ import Terminal
 extension Action {
     static let setPolicy = Action(
         name: "set-policy", defaultKeys: ["c"], label: "set",
-        description: "create a policy, or edit the open one",
+        description: "create a policy or an operator policy, or edit the open one",
         group: .change, isDangerous: true, needs: [.policies, .tag(.policymaker), .editablePolicy], footerRank: 2,
         run: { state in
             state.list.keepSelection()
@@ -19,8 +19,13 @@ extension Action {
         name: "clear-policy", defaultKeys: [.control("d")], label: "clear",
         description: "clear the policy; its settings end at once",
         group: .change, isDangerous: true, needsSelection: true,
-        needs: [.policies, .tag(.policymaker), .noOperatorPolicy], footerRank: 4, naming: .target,
-        run: { state in state.act(on: state.target(as: ObjectRef.policy)) { $0.confirm(.clearPolicy($1)) } })
+        needs: [.policies, .tag(.policymaker), .operatorIfSelected], footerRank: 4, naming: .target,
+        run: { state in
+            if let id = state.target(as: ObjectRef.operatorPolicy) {
+                return state.act(on: id) { $0.confirm(.clearOperatorPolicy($1)) }
+            }
+            return state.act(on: state.target(as: ObjectRef.policy)) { $0.confirm(.clearPolicy($1)) }
+        })
 }
 
 extension Need {
@@ -28,35 +33,40 @@ extension Need {
         endpoint.hasPolicies ? nil : "\(endpoint.productTitle) has no policies"
     }
 
-    fileprivate static let noOperatorPolicy = Need { state in
-        state.target(as: ObjectRef.operatorPolicy) == nil ? nil : "change operator policies with rabbitmqctl"
+    fileprivate static let operatorIfSelected = Need { state in
+        state.target(as: ObjectRef.operatorPolicy) == nil ? nil : Need.tag(.administrator).refusal(state)
     }
 
     fileprivate static let editablePolicy = Need { state in
-        guard let policy = state.openPolicy, !policy.canBeTyped else { return nil }
+        guard let policy = state.openPolicy else { return nil }
+        guard !policy.canBeTyped else { return operatorIfSelected.refusal(state) }
         return "\(policy.name) contains control characters or values that the form cannot edit"
     }
 }
 
 extension ConsoleState {
-    /// The open policy as it was listed; nil for an operator policy.
+    /// The open policy as it was listed.
     fileprivate var openPolicy: PolicyInfo? {
-        monitor.policies.value?.first { !$0.isOperator && $0.ref == list.opened }
+        monitor.policies.value?.first { $0.ref == list.opened }
     }
 }
 
 extension Mutation {
-    /// Sets a policy.
+    /// Sets a policy or an operator policy.
     static func setPolicy(_ policy: PolicyInfo) -> Mutation {
         Mutation(
-            words: Words(verb: "set", inProgress: "Setting", noun: "policy", title: policy.name),
+            words: Words(verb: "set", inProgress: "Setting", noun: policy.ref.noun, title: policy.title),
             target: policy.id,
             logged: [
                 "pattern": .string(policy.pattern), "apply_to": .string(policy.appliesTo),
                 "priority": .integer(policy.priority), "definition": .object(policy.definition),
             ],
             perform: { context throws(EndpointError) in
-                try await context.endpoint.setPolicy(policy)
+                if policy.isOperator {
+                    try await context.endpoint.configuring.set([.operatorPolicy(policy)])
+                } else {
+                    try await context.endpoint.setPolicy(policy)
+                }
                 return .accepted
             })
     }
@@ -76,6 +86,18 @@ extension Mutation {
             },
             removes: .policy(id))
     }
+
+    /// Clears an operator policy.
+    static func clearOperatorPolicy(_ id: ObjectID) -> Mutation {
+        var mutation = clear(
+            "operator policy", Setting.ID(.operatorPolicy, vhost: id.vhost, name: id.name)
+        ) { endpoint throws(EndpointError) in
+            let reading = try await PolicyReading.read(endpoint, id, isOperator: true)
+            return BlastRadius { reading.sentences(age: $0) }
+        }
+        mutation.removes = .operatorPolicy(id)
+        return mutation
+    }
 }
 
 extension Form {
@@ -85,8 +107,10 @@ extension Form {
     ) -> Form {
         let targets = endpoint?.policyTargets ?? ["queues", "exchanges", "all"]
         let others = [known?.appliesTo].compactMap { $0 }.filter { !targets.contains($0) }
+        let choosesKind = known == nil && endpoint?.user?.has(.administrator) != false
+        let kind = Field.flag("operator", false).hint("limits that hold beside a queue's policy; the lower number wins")
         return Form(
-            known.map { "Set policy \($0.name)" } ?? "Set a policy", verb: "Set",
+            known.map { "Set \($0.ref.noun) \($0.name)" } ?? "Set a policy", verb: "Set",
             warning: "It applies at once to all matching names, unless a policy of higher priority matches too.",
             fields: [
                 .text("name", known?.name ?? ""), .vhost(vhost),
@@ -94,7 +118,7 @@ extension Form {
                 .choice("applies to", targets + others, known?.appliesTo),
                 .text("priority", "\(known?.priority ?? 0)"),
                 .arguments("definition", known?.definition ?? [:], known: .policyKeys),
-            ], at: now
+            ] + (choosesKind ? [kind] : []), at: now
         ) { fields throws(Problem) in
             if fields[0].text.isEmpty { throw Problem(0, "a policy needs a name") }
             if fields[0].text.utf8.count > 255 { throw Problem(0, "a name has at most 255 bytes") }
@@ -113,10 +137,14 @@ extension Form {
             if let endpoint, !endpoint.mirrorsQueues, definition.keys.contains(where: { $0.hasPrefix("ha-") }) {
                 throw Problem(5, "\(endpoint.productTitle) mirrors no queues: declare quorum queues instead")
             }
-            return .setPolicy(
-                PolicyInfo(
-                    vhost: fields[1].text, name: fields[0].text, pattern: fields[2].text,
-                    appliesTo: fields[3].text, priority: priority, definition: definition))
+            var policy = PolicyInfo(
+                vhost: fields[1].text, name: fields[0].text, pattern: fields[2].text,
+                appliesTo: fields[3].text, priority: priority, definition: definition)
+            policy.isOperator = known?.isOperator ?? (choosesKind && fields[6].isOn)
+            if policy.isOperator, policy.appliesTo == "exchanges" {
+                throw Problem(3, "an operator policy applies only to queues")
+            }
+            return .setPolicy(policy)
         }
     }
 }

@@ -10,8 +10,13 @@ struct PolicyReading: Hashable, Sendable {
     let total: Int
 
     /// Reads it. Throws `EndpointError.notFound` if it no longer exists.
-    static func read(_ endpoint: any Inspecting, _ id: ObjectID) async throws(EndpointError) -> PolicyReading {
-        guard let policy = try await endpoint.policies(vhost: id.vhost).first(where: { $0.name == id.name }) else {
+    static func read(
+        _ endpoint: any Inspecting, _ id: ObjectID, isOperator: Bool = false
+    ) async throws(EndpointError) -> PolicyReading {
+        let policies =
+            isOperator
+            ? try await endpoint.operatorPolicies(vhost: id.vhost) : try await endpoint.policies(vhost: id.vhost)
+        guard let policy = policies.first(where: { $0.name == id.name }) else {
             throw .notFound("policy '\(id.name)' in vhost '\(id.vhost)'")
         }
         let page = try await endpoint.queues(

@@ -1,0 +1,71 @@
+public import Management
+
+extension DefinitionsComparison {
+    /// What an import does to the console's own login; nil if it leaves it alone.
+    public var loginWarning: String? {
+        guard let login = broker.user?.name else { return nil }
+        return differences.first { $0.isSent && $0.item.id == Definition.ID(.user, nil, login) }.map {
+            "The login in use, \(login), changes (\($0.details)) and may lose its access.".hidingPasswords
+        }
+    }
+
+    /// Sends the differences that an import can remove, and nothing else. After an error a part may be there.
+    ///
+    /// Users, vhosts and limits are set one by one, because in definitions the brokers treat them differently: RabbitMQ
+    /// erases the description of a vhost that has only a name, LavinMQ ignores descriptions and drops the permissions of
+    /// a user that it has already, and only RabbitMQ replaces all limits of a vhost.
+    public func send(to endpoint: any Inspecting) async throws(EndpointError) {
+        let endpoint = try endpoint.configuring
+        let sent = differences.filter(\.isSent)
+        var (first, last, rest) = (vhosts(sent.map(\.item)).map(Setting.vhost), [Setting](), BrokerDefinitions())
+        for difference in sent {
+            switch difference.item.content {
+            case .setting(.vhost): break
+            case .setting(.user(let user)) where user.name != broker.user?.name: first.append(.user(user))
+            case .setting(.permission(let may)): rest.permissions.add(may)
+            case .setting(.topicPermission(let may)): rest.topicPermissions.add(may)
+            case .setting(.globalParameter(let parameter)): rest.globalParameters.add(parameter)
+            // A limit must not refuse the queues of this import.
+            case .setting(let setting): last.append(setting)
+            case .parameter(let parameter): rest.parameters.add(parameter)
+            case .policy(let policy): rest.policies.add(policy)
+            case .exchange(let exchange): rest.exchanges.add(exchange)
+            case .queue(let queue): rest.queues.add(queue)
+            case .binding(let binding): rest.bindings.add(binding)
+            }
+        }
+        try await endpoint.set(first)
+        if rest != BrokerDefinitions() { try await endpoint.add(rest, vhost: nil) }
+        // After a change of the login in use, the broker may refuse every request.
+        try await endpoint.set(last.filter { $0.id.kind != .user } + last.filter { $0.id.kind == .user })
+    }
+
+    /// The vhosts that are new or get a setting, each with the settings that stay.
+    private func vhosts(_ sent: [Definition]) -> [VhostMetadata] {
+        var vhosts: [String: VhostMetadata] = [:]
+        for item in sent {
+            guard case .setting(.vhost(let source)) = item.content else { continue }
+            var vhost = VhostMetadata(name: source.name)
+            if case .setting(.vhost(let stored))? = present[Definition.ID(.vhost, source.name)]?.content {
+                vhost = stored
+            }
+            vhost = vhosts[source.name] ?? vhost
+            switch item.id.names.first {
+            case Definition.description: vhost.description = source.description
+            case Definition.tags: vhost.tags = source.tags
+            case Definition.defaultQueueType: vhost.defaultQueueType = source.defaultQueueType
+            default: break
+            }
+            vhosts[source.name] = vhost
+        }
+        return vhosts.values.sorted { $0.name < $1.name }
+    }
+}
+
+extension Optional where Wrapped: RangeReplaceableCollection {
+    /// Appends to a list that may not be there yet.
+    fileprivate mutating func add(_ element: Wrapped.Element) {
+        if self == nil { self = Wrapped() }
+        self?.append(element)
+    }
+}

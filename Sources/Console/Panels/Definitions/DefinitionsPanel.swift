@@ -1,0 +1,129 @@
+import Management
+import Monitor
+import Terminal
+
+extension Panel {
+    /// Exports definitions, and lists the differences to a file or another broker before they are imported.
+    public static let definitions = Panel(
+        "definitions", tab: "Definitions", summary: "export, compare and import definitions",
+        needs: [.tag(.administrator)], isPerVhost: false,
+        freshness: { $0.comparison.value == nil ? Freshness($0.monitor.overview) : Freshness($0.comparison) },
+        listing: differenceListing, detail: differenceDetail, draw: drawDefinitions,
+        actions: [.importDefinitions], listActions: [.exportDefinitions, .compareWithFile, .compareWithBroker])
+}
+
+extension PolledList<DefinitionsComparison> {
+    /// Where the list finds ``ConsoleState/comparison``. It is never polled: the user imports what was compared once.
+    static let comparison = Self(
+        "comparison", isSupported: { _ in false }, fetch: { _, _ throws(EndpointError) in throw .cancelled })
+}
+
+extension Difference {
+    fileprivate var ref: ObjectRef {
+        ObjectRef(.definitions, ObjectID(vhost: item.id.vhost, name: item.title), noun: item.id.kind.noun)
+    }
+
+    fileprivate var role: ThemeRole {
+        switch verdict {
+        case .added: .good
+        case .changed: .warning
+        case .blocked: .critical
+        case .onlyHere: .dim
+        }
+    }
+}
+
+extension DefinitionsComparison {
+    fileprivate var headline: String {
+        "\(request.vhost.map { "Vhost \($0) against" } ?? "Against") \(request.source.name): \(summary)"
+    }
+}
+
+private let differenceColumns: [ObjectColumn] = [
+    .name("DEFINITION", 28, "+ is added, ~ is changed, ! cannot be imported, = is only here; then its kind and name"),
+    .text("IMPORT", 6, 2, "what an import does: add, change, cannot, or it stays"),
+    .text("VHOST", 8, 1, "the vhost it is in"),
+    {
+        var column = ObjectColumn.text("HERE → SOURCE", 28, 3, "the fields that differ, or all fields of a new item")
+        column.wider = [(120, 48), (160, 80)]
+        return column
+    }(),
+]
+
+private let differenceListing: Listing = {
+    var listing = Listing(
+        "difference", differenceColumns, items: { $0[.comparison].map(\.differences).page() }, ref: { $0.ref },
+        unlisted: { _ in nil },
+        rows: { differences, _ in
+            differences.map { difference in
+                var row = ObjectRow(difference.ref)
+                let (label, id) = (difference.verdict.label, difference.item.id)
+                row.add(text: "\(label.sign) \(id.kind.noun) \(difference.item.title)", difference.role)
+                row.add(text: label.word, difference.role)
+                row.add(text: id.vhost)
+                row.add(text: difference.details, .dim)
+                row.words = difference.consequence + " " + difference.details
+                if case .blocked = difference.verdict { row.role = .warning }
+                return row
+            }
+        })
+    listing.plural = "differences"
+    return listing
+}()
+
+private func differenceDetail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDetail? {
+    guard let comparison = state.comparison.value,
+        let difference = comparison.differences.first(where: { $0.ref == ref })
+    else { return nil }
+    var detail = ObjectDetail(lines: [.row(difference.consequence, difference.role, nil)])
+    detail.needsWholeWidth = true
+    if !ref.id.vhost.isEmpty { detail.add("vhost", ref.id.vhost) }
+    let sides = [("ON THIS BROKER", \Difference.Field.here), ("IN \(comparison.request.source.name)", \.source)]
+    for (title, side) in sides
+    where difference.fields.contains(where: { difference.isInBoth || $0[keyPath: side] != nil }) {
+        detail.head(title)
+        for field in difference.fields { detail.add(field.name, field[keyPath: side] ?? "default") }
+    }
+    return detail
+}
+
+/// Draws the differences; before a comparison, and if there are none, what can be done.
+private func drawDefinitions(_ state: ConsoleState, _ canvas: inout Canvas) {
+    let comparison = state.comparison.value
+    if let comparison, !comparison.isEqual {
+        ObjectListView.draw(state, &canvas)
+        // Only a tall screen has a free line between the rows and the words.
+        let layout = ListLayout(canvas.size)
+        guard state.list.opened == nil, let words = layout.words, words > layout.firstRow + layout.rowCount else {
+            return
+        }
+        canvas.put(TextWidth.cutMiddle(comparison.headline, canvas.size.columns - 2), .title, column: 1, row: words - 1)
+        return
+    }
+    var paragraphs: [(key: String, text: String, role: ThemeRole)] =
+        comparison.map { found in
+            [("", found.headline, .good)]
+                + found.notes.map { ("", $0, .dim) }
+        } ?? [
+            (
+                "", "Definitions are the users, vhosts, policies, exchanges, queues and bindings, without messages.",
+                .text
+            )
+        ]
+    paragraphs.append(("", "", .text))
+    paragraphs += [Action.exportDefinitions, .compareWithFile, .compareWithBroker].map {
+        (state.keyName(of: $0), $0.description, .text)
+    }
+    paragraphs += [("", "", .text), ("", "Nothing is imported before you have seen the differences.", .dim)]
+    let body = ChromeLayout(canvas.size).body
+    var row = body.lowerBound
+    for (key, text, role) in paragraphs {
+        let column = key.isEmpty ? 1 : 4 + TextWidth.of(key)
+        if row < body.upperBound { canvas.put(key, .key, column: 2, row: row) }
+        for line in text.isEmpty ? [""] : TextWidth.wrap(text, canvas.size.columns - column - 1)
+        where row < body.upperBound {
+            canvas.put(line, role, column: column, row: row)
+            row += 1
+        }
+    }
+}

@@ -1,0 +1,116 @@
+import Management
+import Monitor
+import Terminal
+
+extension Panel {
+    /// The matrix of users and vhosts. A row is a user; the selected cell is that user's permission in one vhost.
+    public static let permissions = Panel(
+        "permissions", tab: "Permissions", summary: "what each user may do in each vhost",
+        needs: [.tag(.administrator)], resources: [.list(.users)], listing: permissionListing,
+        detail: { ref, state in
+            state.cell(ref).flatMap { ObjectDetail(rightsOf: $0, isOpen: ref == state.list.opened, state) }
+        },
+        request: { ref, state in state.cell(ref)?.permission.map(DetailTarget.permission) },
+        actions: [.setPermission, .clearPermission, .setTopicPermission, .clearTopicPermission],
+        target: { state in state.list.opened ?? state.cell(state.list.selection)?.ref },
+        perform: { state, action in
+            guard action == .columnsLeft || action == .columnsRight else { return nil }
+            state.moveInMatrix(by: action == .columnsLeft ? -1 : 1)
+            return []
+        })
+}
+
+extension ObjectRef {
+    /// A cell of the matrix, or with an empty vhost the row of a user.
+    static func permission(user: String, vhost: String) -> ObjectRef {
+        ObjectRef(.permissions, ObjectID(vhost: vhost, name: user))
+    }
+}
+
+/// One user in one vhost.
+struct PermissionCell: Sendable {
+    let user: ListedUser
+    let vhost: String
+
+    var ref: ObjectRef { .permission(user: user.name, vhost: vhost) }
+    var permission: PermissionInfo? { user.permission(in: vhost) }
+    var topics: [TopicPermissionInfo] { user.topicPermissions(in: vhost) }
+    var title: String { "\(user.name) in \(vhost)" }
+}
+
+extension ConsoleState {
+    /// The columns of the matrix.
+    var matrixVhosts: [String] { pageRequest.vhost.map { [$0] } ?? vhosts }
+
+    /// The vhost of the selected column.
+    var selectedMatrixVhost: String? {
+        let vhosts = matrixVhosts
+        return vhosts.first { $0 == matrixVhost } ?? vhosts.first
+    }
+
+    /// The cell that a reference names; for a row, its cell in the selected column. Nil if the user is not listed.
+    func cell(_ ref: ObjectRef?) -> PermissionCell? {
+        guard let id = ref?.id, let user = monitor.user(named: id.name) else { return nil }
+        return (id.vhost.isEmpty ? selectedMatrixVhost : id.vhost).map { PermissionCell(user: user, vhost: $0) }
+    }
+
+    /// Opens the matrix at the row of a user.
+    mutating func showMatrix(user: String) -> [Effect] {
+        (self[.permissions].opened, self[.permissions].filter) = (nil, "")
+        let effects = show(.permissions)
+        if let row = list.rows.firstIndex(where: { $0.ref.id.name == user }) { list.select(row: row) }
+        return effects
+    }
+
+    fileprivate mutating func moveInMatrix(by step: Int) {
+        let vhosts = matrixVhosts
+        guard let place = vhosts.firstIndex(where: { $0 == selectedMatrixVhost }) else { return }
+        matrixVhost = vhosts[min(max(0, place + step), vhosts.count - 1)]
+    }
+}
+
+/// The user of a row.
+final class MatrixRow: Sendable {
+    let user: ListedUser
+
+    init(_ user: ListedUser) { self.user = user }
+}
+
+private let permissionListing: Listing = {
+    var listing = Listing(
+        "user", [.name("USER", 12, "a row for each user, a column for each vhost; ←→ choose the vhost")],
+        items: { $0[.users].page() }, ref: { .permission(user: $0.name, vhost: "") }, unlisted: { _ in nil },
+        export: export, words: words,
+        rows: { users, _ in
+            users.map { user in
+                var row = ObjectRow(.permission(user: user.name, vhost: ""))
+                row.add(text: user.name)
+                row.item = MatrixRow(user)
+                return row
+            }
+        })
+    listing.plural = "users"
+    listing.drawTable = PermissionMatrixView.draw
+    return listing
+}()
+
+private func words(_ state: ConsoleState) -> RowWords? {
+    guard let cell = state.cell(state.list.selection) else { return nil }
+    guard let permission = cell.permission else {
+        let key =
+            state.refusal(of: .setPermission) == nil ? " \(state.keyName(of: .setPermission)) sets a permission." : ""
+        return RowWords(text: "\(cell.user.name) cannot connect to vhost \(cell.vhost).\(key)", role: .dim)
+    }
+    let topics = cell.topics.isEmpty ? nil : "Keys are limited on \(Figures.some(cell.topics.map(\.exchange)))."
+    return RowWords(text: "\(cell.title) \(permission.words).", more: topics, role: .dim)
+}
+
+/// A line for each permission and each topic permission.
+private func export(_ rows: [ObjectRow]) -> TableExport {
+    let users = rows.compactMap { ($0.item as? MatrixRow)?.user }
+    let names = users.flatMap(\.permissions).map { [$0.user, $0.vhost, "", $0.configure, $0.write, $0.read] }
+    let keys = users.flatMap(\.topicPermissions).map { [$0.user, $0.vhost, $0.exchange, "", $0.write, $0.read] }
+    return TableExport(
+        name: "permissions", heads: ["user", "vhost", "topic exchange", "configure", "write", "read"],
+        rows: names + keys)
+}

@@ -1,0 +1,128 @@
+import Management
+import Monitor
+
+extension Panel {
+    /// Every vhost, with its limits and its default queue type.
+    public static let vhosts = Panel(
+        "vhosts", tab: "Vhosts", summary: "virtual hosts: limits and default queue type",
+        resources: [.list(.listedVhosts)], isPerVhost: false, listing: vhostListing, detail: vhostDetail,
+        actions: [.editVhost, .deleteVhost], listActions: [.addVhost])
+}
+
+extension ObjectRef {
+    static func vhost(_ name: String) -> ObjectRef { ObjectRef(.vhosts, ObjectID(vhost: "", name: name)) }
+}
+
+/// A vhost with its limits and the permissions in it.
+struct ListedVhost: Hashable, Sendable, Encodable {
+    static let limitNames = [LimitInfo.connections, LimitInfo.queues]
+
+    var info: VhostInfo
+    var limits: [String: Int] = [:]
+    /// Nil if the user may not see them.
+    var permissions: [PermissionInfo]?
+
+    static func read(_ endpoint: any Inspecting) async throws(EndpointError) -> [ListedVhost] {
+        let seesUsers = try await endpoint.capabilities().user?.has(.administrator) != false
+        let settings = try await endpoint.configuring.settings(
+            seesUsers ? [.vhostLimit, .permission] : [.vhostLimit], vhost: nil, name: nil)
+        let limits = Dictionary(settings.vhostLimits.byOwner.map { ($0.owner, $0.limits) }) { $1 }
+        let permissions = Dictionary(grouping: settings.permissions, by: \.vhost)
+        return try await endpoint.vhosts().map { info in
+            ListedVhost(
+                info: info, limits: limits[info.name] ?? [:],
+                permissions: seesUsers ? permissions[info.name] ?? [] : nil)
+        }
+    }
+
+    private enum CodingKeys: CodingKey { case limits, permissions }
+
+    func encode(to encoder: any Encoder) throws {
+        try info.encode(to: encoder)
+        var container = encoder.container(keyedBy: CodingKeys.self)
+        try container.encode(limits, forKey: .limits)
+        try container.encodeIfPresent(permissions, forKey: .permissions)
+    }
+}
+
+extension ListedVhost: Filterable {
+    var filterName: String { info.name }
+
+    static let filterFields: [FilterField<ListedVhost>] = [
+        .text("name", "the vhost's full name", \.info.name),
+        .text("type", "its default queue type", \.info.defaultQueueType),
+        .count("ready", "messages that wait for a consumer", \.info.messagesReady),
+        .count("users", "the number of users with a permission in it", \.permissions?.count),
+    ]
+}
+
+extension PolledList<[ListedVhost]> {
+    static let listedVhosts = Self(
+        "vhosts with limits", rowCount: \.count,
+        fetch: { endpoint, _ throws(EndpointError) in try await ListedVhost.read(endpoint) })
+}
+
+extension MonitorState {
+    /// The vhost with a name, as its panel has listed it.
+    func vhost(named name: String) -> ListedVhost? { self[.listedVhosts].value?.first { $0.info.name == name } }
+}
+
+private let vhostColumns: [ObjectColumn] = [
+    .name("VHOST", 12, "the vhost's name"),
+    .text("TYPE", 7, 2, "the type of queues that are declared without one"),
+    .figure("READY", 5, 0, "messages that wait for a consumer"),
+    .figure("UNACK", 5, 4, "deliveries that are not acknowledged yet"),
+    .figure("USERS", 5, 3, "users with a permission in it"),
+    .figure("MAX CONN", 8, 1, "its limit of connections"),
+    .figure("MAX QUEUES", 10, 1, "its limit of queues"),
+    .text("TAGS", 16, 6, "words for people and scripts"),
+    {
+        var column = ObjectColumn.text("DESCRIPTION", 16, 5, "a text for people")
+        column.wider = [(120, 32), (160, 64)]
+        return column
+    }(),
+]
+
+private let vhostListing = Listing(
+    "vhost", vhostColumns, items: { $0[.listedVhosts].page() }, ref: { .vhost($0.info.name) }, unlisted: { _ in nil },
+    rows: { vhosts, _ in vhosts.map(row) })
+
+private func row(_ vhost: ListedVhost) -> ObjectRow {
+    let info = vhost.info
+    var row = ObjectRow(.vhost(info.name))
+    row.add(text: info.name)
+    row.add(text: info.defaultQueueType)
+    row.add(count: info.messagesReady)
+    row.add(count: info.messagesUnacknowledged)
+    row.add(count: vhost.permissions?.count)
+    for name in ListedVhost.limitNames { row.add(limit: vhost.limits[name]) }
+    row.add(text: (info.tags ?? []).joined(separator: " "), .dim)
+    row.add(text: info.description ?? "", .dim)
+    let users = vhost.permissions.map { $0.isEmpty ? "no user" : Figures.some($0.map(\.user)) }
+    let access =
+        vhost.limits[LimitInfo.connections] == 0
+        ? "Its limit refuses every connection. " : users.map { "Open to \($0). " }
+    row.words =
+        "\(access ?? "")A durable queue that is declared without a type is \(info.defaultQueueType ?? "classic")."
+    if vhost.limits[LimitInfo.connections] == 0 || vhost.permissions?.isEmpty == true { row.role = .warning }
+    return row
+}
+
+private func vhostDetail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDetail? {
+    guard let vhost = state.monitor.vhost(named: ref.id.name) else { return nil }
+    var detail = ObjectDetail()
+    detail.needsWholeWidth = true
+    detail.add("description", vhost.info.description)
+    detail.add("tags", vhost.info.tags.map { $0.isEmpty ? "none" : $0.joined(separator: " ") })
+    detail.add("default queue type", vhost.info.defaultQueueType)
+    detail.add(limits: vhost.limits, named: ListedVhost.limitNames)
+    detail.add("tracing", flag: vhost.info.tracing)
+    detail.add("ready", vhost.info.messagesReady.map(Figures.exact))
+    detail.add("unacknowledged", vhost.info.messagesUnacknowledged.map(Figures.exact))
+    if let permissions = vhost.permissions {
+        detail.head("PERMISSIONS \(permissions.count)")
+        for permission in permissions { detail.add(permission, named: permission.user) }
+    }
+    detail.add(vhost.info.messageStats)
+    return detail
+}

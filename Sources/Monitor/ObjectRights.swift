@@ -1,0 +1,107 @@
+public import Management
+
+/// What a permission allows a client to do with one queue or exchange that exists (RabbitMQ, "Access Control":
+/// authorisation).
+public struct ObjectRights: Hashable, Sendable {
+    /// What a client can do with a queue or an exchange.
+    public enum Operation: Hashable, Sendable {
+        /// Declare or delete it.
+        case declare
+        /// Publish to an exchange.
+        case publish
+        /// Consume or get from a queue.
+        case consume
+        /// Purge a queue.
+        case purge
+        /// Make it the destination of a binding.
+        case bindTo
+        /// Make an exchange the source of a binding.
+        case bindFrom
+    }
+
+    /// Whether a client may do something.
+    public enum Answer: Hashable, Sendable {
+        /// The permission allows it.
+        case yes
+        /// The permission does not allow it.
+        case no
+        /// The broker allows it to no user, such as purging a stream.
+        case never
+        /// The expression uses something that ``Management/PolicyPattern`` does not support.
+        case unknown
+    }
+
+    /// The name of the queue or exchange; empty for the default exchange.
+    public let name: String
+    /// Whether it is a queue. Otherwise it is an exchange.
+    public let isQueue: Bool
+    /// Whether it is a topic exchange: only those check topic permissions.
+    public let isTopic: Bool
+    /// The answer for each operation that its kind has.
+    public let answers: [Operation: Answer]
+
+    /// Whether the client may do anything with it.
+    public var allowsAny: Bool { answers.values.contains(.yes) }
+
+    /// The rights for the queues and then the exchanges, each by name.
+    public static func all(
+        of permission: PermissionInfo, queues: [QueueInfo], exchanges: [ExchangeInfo], on broker: EndpointCapabilities
+    ) -> [ObjectRights] {
+        let (configure, write, read) = (rule(permission.configure), rule(permission.write), rule(permission.read))
+        let ofQueues = queues.sorted { $0.name < $1.name }.map { queue in
+            let (name, mayRead) = (queue.name, read(queue.name))
+            let isStream = (queue.type ?? queue.arguments["x-queue-type"]?.stringValue) == "stream"
+            let answers: [Operation: Answer] = [
+                .declare: name.hasPrefix("amq.") ? .never : configure(name), .consume: mayRead,
+                .purge: isStream && broker.product != .lavinMQ ? .never : mayRead, .bindTo: write(name),
+            ]
+            return ObjectRights(name: name, isQueue: true, isTopic: false, answers: answers)
+        }
+        let ofExchanges = exchanges.sorted { $0.name < $1.name }.map { exchange in
+            let (name, isDefault) = (exchange.name, exchange.name.isEmpty)
+            let mayWrite = write(isDefault ? broker.defaultExchangeInPermissions : name)
+            let answers: [Operation: Answer] = [
+                .declare: isDefault || name.hasPrefix("amq.") ? .never : configure(name),
+                .publish: exchange.internal == true ? .never : mayWrite,
+                .bindTo: isDefault ? .never : mayWrite, .bindFrom: isDefault ? .never : read(name),
+            ]
+            return ObjectRights(name: name, isQueue: false, isTopic: exchange.type == "topic", answers: answers)
+        }
+        return ofQueues + ofExchanges
+    }
+
+    /// Reads the vhost of a permission and matches its names. With many names that takes too long for a frame, so the
+    /// monitor does it.
+    static func read(
+        _ endpoint: any Inspecting, _ permission: PermissionInfo
+    ) async throws(EndpointError) -> [ObjectRights] {
+        all(
+            of: permission, queues: try await endpoint.everyQueue(vhost: permission.vhost),
+            exchanges: try await endpoint.everyExchange(vhost: permission.vhost), on: try await endpoint.capabilities())
+    }
+
+    private static func rule(_ expression: String) -> (String) -> Answer {
+        // Both allow nothing, also on LavinMQ, where the default exchange has the empty name.
+        if expression.isEmpty || expression == "^$" { return { _ in .no } }
+        if expression == ".*" { return { _ in .yes } }
+        guard let pattern = try? PolicyPattern(expression) else { return { _ in .unknown } }
+        return { pattern.matches($0) ? .yes : .no }
+    }
+}
+
+extension Inspecting {
+    /// Every exchange of a vhost, or of all that the user may see, read page by page.
+    public func everyExchange(vhost: String?) async throws(EndpointError) -> [ExchangeInfo] {
+        var found: [ExchangeInfo] = []
+        var request = ListRequest(vhost: vhost)
+        request.pageSize = EndpointCapabilities.largestPage
+        while true {
+            let page = try await exchanges(request)
+            // If the list has become shorter, the endpoint answers with another page.
+            guard page.page == request.page else { return found }
+            found += page.items
+            if page.items.isEmpty || found.count >= page.filteredCount { return found }
+            request.page += 1
+        }
+    }
+}

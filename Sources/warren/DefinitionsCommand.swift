@@ -1,0 +1,139 @@
+import ArgumentParser
+import Console
+import Foundation
+import Management
+import ManagementClient
+import Terminal
+
+/// `warren definitions`: exports, compares and imports definitions, for scripts.
+struct DefinitionsCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "definitions", abstract: "Export, compare or import the definitions of a broker.",
+        subcommands: [Export.self, Diff.self, Import.self])
+
+    struct Export: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Write the definitions to a new file that only you can read.")
+
+        @OptionGroup var remote: EndpointOptions
+        @Argument(help: "The file; one that exists is not overwritten.") var file: String
+        @Option(help: ArgumentHelp("Only this vhost, without users and permissions.", valueName: "name"))
+        var vhost: String?
+
+        func run() async throws {
+            let source = try await remote.withEndpoint { endpoint, _ in
+                try await DefinitionsSource.read(endpoint, vhost: vhost)
+            }
+            do throws(EndpointError) { try source.write(file: file) } catch { throw Failure(error.message, .ioError) }
+            print("\(file): \(source.contents)")
+        }
+    }
+
+    struct Diff: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "List how a file or another broker differs from the broker. Exit code 1 if it differs.")
+
+        @OptionGroup var remote: EndpointOptions
+        @OptionGroup var source: SourceOptions
+
+        func run() async throws {
+            let comparison = try await remote.withEndpoint { endpoint, _ in
+                try await source.request().compare(with: endpoint)
+            }
+            print(comparison.lines.joined(separator: "\n"))
+            if !comparison.isEqual { throw Failure("the definitions differ", .no) }
+        }
+    }
+
+    struct Import: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "List the differences, and with --yes send them. Nothing is deleted.",
+            discussion: "The exit code is 1 if the broker lacks something of the source afterwards.")
+
+        @OptionGroup var remote: EndpointOptions
+        @OptionGroup var source: SourceOptions
+        @Flag(help: "Send the differences.") var yes = false
+
+        func run() async throws {
+            try await remote.withEndpoint { endpoint, context in
+                if yes, let context, context.isReadOnly {
+                    throw Failure("the context \(context.name) is read-only", .notPermitted)
+                }
+                let request = try await source.request()
+                var comparison = try await request.compare(with: endpoint)
+                Main.standardOutput(comparison.lines.joined(separator: "\n"))
+                if let warning = comparison.loginWarning { Main.standardError("warren: \(warning.visible)") }
+                if comparison.sentCount > 0 {
+                    guard yes else { throw Failure("nothing was sent; --yes imports", .no) }
+                    try await send(comparison, to: endpoint)
+                    // The broker may refuse the login that has just changed.
+                    guard comparison.loginWarning == nil else { return print("Imported.") }
+                    comparison = try await request.compare(with: endpoint)
+                    Main.standardOutput("Imported. Compared again: \(comparison.summary).")
+                }
+                let missing = comparison.sentCount + comparison.blockedCount
+                if missing > 0 { throw Failure("definitions of the source that the broker lacks: \(missing)", .no) }
+            }
+        }
+
+        private func send(_ comparison: DefinitionsComparison, to endpoint: RemoteEndpoint) async throws {
+            do throws(EndpointError) {
+                try await comparison.send(to: endpoint)
+            } catch {
+                throw Failure("\(error.message); a part may be there, and diff shows the rest", error.failure.status)
+            }
+        }
+    }
+
+    /// What the broker is compared with.
+    struct SourceOptions: ParsableArguments {
+        @Argument(help: "A file of definitions.") var file: String?
+
+        @Option(
+            help: ArgumentHelp(
+                "Another broker in place of a file: the name of a context, or a management URL.",
+                discussion:
+                    "The login for a URL comes from WARREN_FROM_USER and WARREN_FROM_PASSWORD; guest/guest otherwise.",
+                valueName: "broker"))
+        var from: String?
+
+        @Option(help: ArgumentHelp("Only this vhost.", valueName: "name")) var vhost: String?
+
+        @Flag(help: "Give existing users the source's passwords. Otherwise they keep theirs.") var passwords = false
+
+        func validate() throws {
+            if (file == nil) == (from == nil) { throw ValidationError("name a file, or another broker with --from") }
+        }
+
+        func request() async throws(EndpointError) -> DefinitionsComparison.Request {
+            let environment = ProcessInfo.processInfo.environment
+            let other = from.map {
+                OtherBroker(
+                    name: $0, user: environment["WARREN_FROM_USER"], password: environment["WARREN_FROM_PASSWORD"])
+            }
+            let source =
+                if let other { try await other.definitions() } else { try DefinitionsSource.read(file: file ?? "") }
+            return DefinitionsComparison.Request(source: source, vhost: vhost, takesPasswords: passwords)
+        }
+    }
+}
+
+extension EndpointOptions {
+    /// Runs some work on the first endpoint that answers, and closes all afterwards.
+    fileprivate func withEndpoint<Value>(_ work: (RemoteEndpoint, Context?) async throws -> Value) async throws -> Value
+    {
+        guard let target = try target() else {
+            throw Failure("definitions needs --connect URL or --context NAME", .usage)
+        }
+        let result = await Result {
+            try await work(target.endpoints[RemoteEndpoint.firstOverview(of: target.endpoints).place], target.context)
+        }
+        for endpoint in target.endpoints { await endpoint.shutdown() }
+        do {
+            return try result.get()
+        } catch let error as EndpointError {
+            if case .notBegun = error { throw Failure(error.message, .usage) }
+            throw error.failure
+        }
+    }
+}

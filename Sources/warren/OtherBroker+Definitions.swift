@@ -1,0 +1,30 @@
+import Console
+import Foundation
+import Management
+import ManagementClient
+
+extension OtherBroker {
+    /// Connects to the broker and reads its definitions. An endpoint closes its connections when it is dropped.
+    func definitions() async throws(EndpointError) -> DefinitionsSource {
+        var source = try await DefinitionsSource.read(firstOf: try await endpoints())
+        if !isURL { source.name = name }
+        return source
+    }
+
+    private func endpoints() async throws(EndpointError) -> [RemoteEndpoint] {
+        do {
+            guard isURL else {
+                let contexts = try ContextFile.load(path: nil, environment: ProcessInfo.processInfo.environment)
+                return try await RemoteTarget(opening: contexts.context(named: name)).endpoints
+            }
+            let url = try EndpointURL(name)
+            let login = [Credentials.userVariable: user, Credentials.passwordVariable: password].compactMapValues { $0 }
+            return [try RemoteEndpoint(url, credentials: Credentials(for: url, environment: login))]
+        } catch ConfigurationError.insecure(let address) {
+            let reason = "\(address) would show the password to the network; use https, or a context that allows it"
+            throw .notBegun("the comparison", reason: reason)
+        } catch {
+            throw .notBegun("the comparison", reason: "\(error)")
+        }
+    }
+}
