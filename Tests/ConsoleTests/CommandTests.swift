@@ -37,8 +37,8 @@ func emptyCommand(line: String) throws {
     "a line that is no command says what is wrong and what would be right",
     arguments: [
         ("purgee", "Unknown command :purgee. Tab lists all."), ("  x", "Unknown command :x. Tab lists all."),
-        ("ex", ":ex may be :exchanges, :export. Type more of it; Tab lists them."),
-        ("p", ":p may be :page-down, :page-up, :past and 8 more. Type more of it; Tab lists them."),
+        ("ex", ":ex may be :exchanges, :export, :export-definitions. Type more of it; Tab lists them."),
+        ("p", ":p may be :page-down, :page-up, :parameters and 10 more. Type more of it; Tab lists them."),
         ("sort now", ":sort takes no argument."), ("vhost", ":vhost needs the name of a vhost."),
         ("unlock ", ":unlock needs the endpoint's name."),
         ("refresh fast", ":refresh takes seconds from 0.5 to 60, not fast."),
@@ -114,7 +114,7 @@ private func typed(_ keys: [Key], history: [String] = []) -> String {
 @Test("Tab completes as far as it is clear, then goes through what there is, and around")
 func tab() {
     #expect(typed(["q", "u", "e", .tab]) == "queues")
-    #expect(typed(["v", "h", .tab]) == "vhost ")
+    #expect(typed(["u", "n", "l", .tab]) == "unlock ")
     #expect(typed(["s", "o", .tab]) == "sort")
     let vhost = Array("vhost ").map(Key.character)
     #expect(typed(vhost + [.tab]) == "vhost /")

@@ -22,5 +22,7 @@ public enum Repository {
     }()
 
     /// A script of this target.
-    static func script(_ name: String) -> String { root.appending(path: "Tests/TestSupport/scripts/\(name)").path }
+    public static func script(_ name: String) -> String {
+        root.appending(path: "Tests/TestSupport/scripts/\(name)").path
+    }
 }

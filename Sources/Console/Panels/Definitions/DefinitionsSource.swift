@@ -61,9 +61,11 @@ public struct DefinitionsSource: Hashable, Sendable {
     }
 
     private mutating func complete(exchanges: [ExchangeInfo], namesVhosts: Bool) {
-        // RabbitMQ 4.3 and LavinMQ export no internal exchanges, but their bindings. Federation makes its own again.
+        // RabbitMQ 4.3 and LavinMQ export no internal exchanges, but their bindings.
+        // Federation and LavinMQ's MQTT declare their own.
+        let own: [String?] = ["x-federation-upstream", "mqtt"]
         let exported = Set((definitions.exchanges ?? []).map { [$0.vhost, $0.name] })
-        let missing = exchanges.filter { $0.internal == true && $0.type != "x-federation-upstream" }.map { exchange in
+        let missing = exchanges.filter { $0.internal == true && !own.contains($0.type) }.map { exchange in
             BrokerDefinitions.Declaration(
                 vhost: namesVhosts ? exchange.vhost : nil, name: exchange.name, type: exchange.type,
                 durable: exchange.durable == true, autoDelete: exchange.autoDelete == true, internal: true,

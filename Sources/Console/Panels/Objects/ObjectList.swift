@@ -172,7 +172,4 @@ struct ObjectList: Sendable {
         marks = []
         markedFrom = nil
     }
-
-    // MARK: Table
-
 }

@@ -108,7 +108,7 @@ extension ObjectDetail {
     private static func notes(_ rights: [ObjectRights]) -> [String] {
         var notes = [
             "A binding needs \"bind from\" on its exchange and \"bind to\" on its destination.",
-            "\"declare\" allows deleting too. \"never\": the broker allows it to no user.",
+            "\"declare\" means to create or delete it. \"never\": no user may do it.",
         ]
         if rights.contains(where: { $0.name.isEmpty && $0.answers[.publish] == .yes }) {
             notes.append("Through the default exchange this user can publish to every queue.")

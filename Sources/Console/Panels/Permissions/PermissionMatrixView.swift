@@ -5,7 +5,7 @@ import Terminal
 enum PermissionMatrixView {
     private static let legend = "C configure  W write  R read: all names   c w r: some   +T topic   · no access"
     /// From this width on a cell shows its expressions too.
-    private static let wideCell = 30
+    private static let wideCell = 20
 
     static func draw(
         _ list: ObjectList, _ state: ConsoleState, in area: Rect, offset: Int, selected: Int?, _ canvas: inout Canvas
@@ -44,9 +44,9 @@ enum PermissionMatrixView {
                 }
             }
         }
-        if shown.count < vhosts.count {
+        if shown.count < vhosts.count, let row = ListLayout(canvas.size).scope {
             let text = " vhosts \(first + 1)-\(first + shown.count) of \(vhosts.count) ←→"
-            canvas.put(text, .key, endingAt: area.columns - 1, row: area.row - 1)
+            canvas.put(text, .key, endingAt: area.columns - 1, row: row)
         }
         // Only a tall screen has a free line between the rows and the words.
         if let words = ListLayout(canvas.size).words, words > area.row + area.rows, !list.rows.isEmpty {
