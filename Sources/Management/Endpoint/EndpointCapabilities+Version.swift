@@ -18,6 +18,18 @@ extension EndpointCapabilities {
         }
     }
 
+    /// Whether the sessions and links of AMQP 1.0 clients can be listed: RabbitMQ since 4.1.
+    public var listsSessions: Bool { product == .rabbitMQ && isAtLeast(4, 1) }
+
+    /// Whether the broker lists its deprecated features: RabbitMQ since 3.13.
+    public var listsDeprecatedFeatures: Bool { product == .rabbitMQ && isAtLeast(3, 13) }
+
+    /// Whether it can have shovels and federation links. RabbitMQ needs plugins for them.
+    public var forwardsMessages: Bool { product == .rabbitMQ || product == .lavinMQ }
+
+    /// The tag that shows shovels.
+    public var shovelTag: EndpointUser.Tag { product == .lavinMQ ? .policymaker : .monitoring }
+
     /// Whether the leader of one quorum queue can be moved. RabbitMQ has no such call in its HTTP API.
     public var movesLeaders: Bool { product == .warren }
 

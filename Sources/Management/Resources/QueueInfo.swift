@@ -28,7 +28,7 @@ public struct QueueInfo: Hashable, Sendable, Codable {
     /// "running", "idle", "flow", "down", "minority", "stopped" …
     public var state: String?
 
-    /// Ready and unacknowledged together.
+    /// Ready and unacknowledged together; of a quorum queue also delayed messages and kept dead letters.
     public var messages: Int?
     /// Messages waiting for a consumer.
     public var messagesReady: Int?
@@ -68,8 +68,23 @@ public struct QueueInfo: Hashable, Sendable, Codable {
     /// The mirrors that are in sync.
     public var synchronisedMirrors: [String]?
 
-    /// How often a message of a quorum queue may be returned before it is dropped or dead-lettered (RabbitMQ 4).
+    /// How often a message of a quorum queue may be returned before it is dropped or dead-lettered (RabbitMQ 4,
+    /// Warren). Negative for no limit, as in the queue's arguments.
     public var deliveryLimit: Int?
+    /// Which returned messages a quorum queue delays, as RabbitMQ 4.3 writes it: "disabled", or
+    /// "all (min: 1000ms, max: 30000ms)".
+    public var delayedRetry: String?
+    /// Messages that wait for a delayed retry. They count in `messages`, but are neither ready nor unacknowledged.
+    public var messagesDelayed: Int?
+    /// When the first delayed message becomes ready, milliseconds since 1970.
+    public var nextDelayedAt: Int?
+    /// Those of the ready messages that were delivered before. They are delivered first.
+    public var messagesReturned: Int?
+    /// Dead letters that a quorum queue keeps until their target queues confirm them (`at-least-once`). They count in
+    /// `messages`, but are neither ready nor unacknowledged.
+    public var messagesDeadLettered: Int?
+    /// The ready messages of a quorum queue by their priority, without the returned ones.
+    public var messagesByPriority: [String: Int]?
 
     /// Its consumers, given with the single queue only.
     public var consumerDetails: [ConsumerInfo]?
@@ -100,6 +115,12 @@ public struct QueueInfo: Hashable, Sendable, Codable {
         case effectivePolicyDefinition = "effective_policy_definition"
         case operatorPolicy = "operator_policy"
         case deliveryLimit = "delivery_limit"
+        case delayedRetry = "delayed_retry"
+        case messagesDelayed = "messages_delayed"
+        case nextDelayedAt = "next_delayed_at"
+        case messagesReturned = "messages_ready_returned"
+        case messagesDeadLettered = "messages_dlx"
+        case messagesByPriority = "messages_by_priority"
         case messageStats = "message_stats"
         case idleSince = "idle_since"
         case mirrors = "slave_nodes"
@@ -136,7 +157,13 @@ public struct QueueInfo: Hashable, Sendable, Codable {
         consumerUtilisation = container.lenient(.consumerUtilisation)
         messageStats = container.lenient(.messageStats)
         idleSince = container.text(.idleSince)
-        deliveryLimit = container.count(.deliveryLimit)
+        deliveryLimit = container.count(.deliveryLimit) ?? (container.text(.deliveryLimit) == "unlimited" ? -1 : nil)
+        delayedRetry = container.text(.delayedRetry)
+        messagesDelayed = container.count(.messagesDelayed)
+        nextDelayedAt = container.count(.nextDelayedAt)
+        messagesReturned = container.count(.messagesReturned)
+        messagesDeadLettered = container.count(.messagesDeadLettered)
+        messagesByPriority = container.lenient(.messagesByPriority)
         leader = container.text(.leader)
         members = container.lenient(.members)
         online = container.lenient(.online)

@@ -30,6 +30,9 @@ extension Node {
         info.messagesReady = member.machine.readyCount
         info.messagesUnacknowledged = member.machine.unackedCount
         info.messages = member.machine.readyCount + member.machine.unackedCount + member.machine.keptCount
+        info.messagesReturned = member.machine.returned.count
+        info.messagesDeadLettered = member.machine.keptCount
+        info.deliveryLimit = member.machine.limits.deliveryLimit.map { Int($0) }
         info.messageBytes = member.machine.readyBytes + member.machine.unackedBytes
         info.messageBytesReady = member.machine.readyBytes
         info.messageBytesUnacknowledged = member.machine.unackedBytes

@@ -1,0 +1,26 @@
+public import Management
+import NIOHTTP1
+
+/// Feature flags, and deprecated features (RabbitMQ 3.13 and later).
+extension RemoteEndpoint: FeatureInspecting {
+    /// The feature flags.
+    public func featureFlags() async throws(EndpointError) -> [FeatureFlag] {
+        try await get("/api/feature-flags", "the list of feature flags", tag: "management")
+    }
+
+    /// Enables a flag; returns when its migration has ended on all nodes.
+    public func enableFeatureFlag(_ name: String) async throws(EndpointError) {
+        try await send(
+            Transport.Request(
+                method: .PUT, path: "/api/feature-flags/\(name.percentEncoded)/enable",
+                resource: "feature flag '\(name)'", doing: "enabling", tagNeeded: "administrator",
+                body: try Transport.encode(JSONValue.object([:]))))
+    }
+
+    /// The deprecated features, or only those in use.
+    public func deprecatedFeatures(onlyUsed: Bool) async throws(EndpointError) -> [DeprecatedFeature] {
+        try await get(
+            "/api/deprecated-features" + (onlyUsed ? "/used" : ""), "the list of deprecated features", tag: "management"
+        )
+    }
+}

@@ -1,0 +1,9 @@
+public import Management
+
+extension RemoteEndpoint: SessionInspecting {
+    /// The sessions of an AMQP 1.0 connection: RabbitMQ 4.1 and later.
+    public func sessions(connection: String) async throws(EndpointError) -> [SessionInfo] {
+        try await get(
+            "/api/connections/\(connection.percentEncoded)/sessions", "connection '\(connection)'", tag: "monitoring")
+    }
+}
