@@ -6,6 +6,10 @@ public enum DetailTarget: Hashable, Sendable {
     case queue(ObjectID)
     /// A quorum queue: its bindings, policies and the state of its members.
     case quorumQueue(ObjectID)
+    /// The details of a queue, and the AMQP 1.0 links that consume it. The answer has the inner target.
+    indirect case withLinks(DetailTarget, of: QueueID)
+    /// An AMQP 1.0 connection by its name: its sessions.
+    case sessions(String)
     /// An exchange: the bindings to it and from it.
     case exchange(ObjectID)
     /// A permission: what it allows with each queue and exchange of its vhost.
@@ -28,6 +32,10 @@ public struct Detail: Hashable, Sendable {
     public var rights: [ObjectRights] = []
     /// The channel with its consumers.
     public var channel: ChannelInfo?
+    /// The sessions of an AMQP 1.0 connection.
+    public var sessions: [SessionInfo] = []
+    /// The AMQP 1.0 links that consume a queue; nil if they were not requested.
+    public var links: QueueLinks?
     /// The state that each member of a quorum queue reports of itself.
     public var replicas: [ReplicaStatus] = []
     /// Policies and operator policies of the queue's vhost. At most one of each applies to the queue.
@@ -57,6 +65,11 @@ public struct Detail: Hashable, Sendable {
                 // Show the bindings even without the state of the members.
                 detail.replicaError = error
             }
+        case .withLinks(let inner, let id):
+            detail = try await ask(endpoint, for: inner)
+            detail.links = await QueueLinks.search(endpoint, for: id)
+        case .sessions(let name):
+            detail.sessions = try await endpoint.sessions(of: name)
         case .exchange(let id):
             detail.outgoing = try await endpoint.bindings(.fromExchange(id))
             detail.incoming = try await endpoint.bindings(.toExchange(id))

@@ -50,6 +50,15 @@ func polledPerVhost() {
     #expect(core.state[sums].value == 1)
 }
 
+@Test("a costly list waits for its own interval, but not on a manual refresh")
+func costlyList() {
+    let costly = PolledList<Int>("costly", shortestInterval: .seconds(60), fetch: { _, _ in 1 })
+    var core = core(showing: [.list(costly)])
+    #expect(answer(.started, &core) == [nil])
+    #expect(core.state[costly].interval == .seconds(60))
+    #expect(answer(.refresh, &core) == [nil])
+}
+
 @Test("a list that the endpoint does not have is never requested")
 func unsupportedList() {
     var core = core(showing: [.list(sums)])

@@ -18,12 +18,14 @@ public struct PolledList<Value: Sendable>: Sendable {
     /// - Parameters:
     ///   - name: Lists that are due together are requested in the order of their names.
     ///   - isSupported: Whether an endpoint has this list. Otherwise it is never requested.
+    ///   - shortestInterval: For a list that costs the broker much and changes seldom. A manual refresh ignores it.
     ///   - rowCount: The size of an answer, for ``MonitorState/rowCount``.
     ///   - fetch: Requests the list of a vhost, or of all vhosts.
     ///   - receive: Runs on each answer before it is stored: to compare it with the previous answer, or to add it to
     ///     the history.
     public init(
         _ name: String, isSupported: @escaping @Sendable (EndpointCapabilities) -> Bool = { _ in true },
+        shortestInterval: Duration = .zero,
         rowCount: @escaping @Sendable (Value) -> Int = { _ in 0 },
         fetch: @escaping @Sendable (any Inspecting, _ vhost: String?) async throws(EndpointError) -> Value,
         receive: @escaping @Sendable (inout Value, _ previous: Value?, inout History, _ now: Duration) -> Void = {
@@ -31,7 +33,8 @@ public struct PolledList<Value: Sendable>: Sendable {
         }
     ) {
         erased = AnyPolledList(
-            name: name, isSupported: isSupported, rowCount: { ($0 as? Value).map(rowCount) ?? 0 },
+            name: name, isSupported: isSupported, shortestInterval: shortestInterval,
+            rowCount: { ($0 as? Value).map(rowCount) ?? 0 },
             fetch: { endpoint, vhost throws(EndpointError) in try await fetch(endpoint, vhost) },
             receive: { answer, previous, history, now in
                 guard var value = answer as? Value else { preconditionFailure("the answer of another list") }
@@ -45,18 +48,20 @@ public struct PolledList<Value: Sendable>: Sendable {
 public final class AnyPolledList: Hashable, Sendable {
     let name: String
     let isSupported: @Sendable (EndpointCapabilities) -> Bool
+    let shortestInterval: Duration
     let rowCount: @Sendable (any Sendable) -> Int
     let fetch: @Sendable (any Inspecting, String?) async throws(EndpointError) -> any Sendable
     let receive: @Sendable (any Sendable, (any Sendable)?, inout History, Duration) -> any Sendable
 
     fileprivate init(
-        name: String, isSupported: @escaping @Sendable (EndpointCapabilities) -> Bool,
+        name: String, isSupported: @escaping @Sendable (EndpointCapabilities) -> Bool, shortestInterval: Duration,
         rowCount: @escaping @Sendable (any Sendable) -> Int,
         fetch: @escaping @Sendable (any Inspecting, String?) async throws(EndpointError) -> any Sendable,
         receive: @escaping @Sendable (any Sendable, (any Sendable)?, inout History, Duration) -> any Sendable
     ) {
         self.name = name
         self.isSupported = isSupported
+        self.shortestInterval = shortestInterval
         self.rowCount = rowCount
         self.fetch = fetch
         self.receive = receive

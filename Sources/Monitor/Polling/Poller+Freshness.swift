@@ -17,16 +17,17 @@ extension Poller {
                 interval, isWatched ? PollingLimits.leadershipInterval : PollingLimits.shortestRemoteListInterval)
         }
         if isRemoteList { result = max(result, PollingLimits.shortestRemoteListInterval) }
+        if case .polledList(let list) = kind, isRemoteList { result = max(result, list.shortestInterval) }
         if !isVisible(kind) { result = result * PollingLimits.hiddenFactor }
         let share = isRemoteList ? PollingLimits.remoteListReplyShare : PollingLimits.replyShare
         result = max(result, self[kind].replyTime * share)
         return max(interval, min(result, PollingLimits.longestInterval))
     }
 
-    /// Whether the details that are wanted are a list of bindings, which may be as long as any other list.
+    /// Whether the details that are wanted need a list of bindings or connections, which may be as long as any other.
     private var listsBindings: Bool {
         switch opened {
-        case .exchange?, .topology?: true
+        case .exchange?, .topology?, .withLinks?: true
         default: false
         }
     }
