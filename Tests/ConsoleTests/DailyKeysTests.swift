@@ -159,7 +159,7 @@ func panes() throws {
     #expect(state[.exchanges].opened?.name == "orders")
     _ = state.press([.escape, .tab, .tab])
     #expect(state.queuePane == .settings && state.lines.contains { $0.contains("x-max-length  50000") })
-    _ = state.press([.backTab, .backTab, .backTab, .backTab])
+    _ = state.press(QueuePane.allCases.map { _ in .backTab })
     #expect(state.queuePane == .settings)
     _ = state.update(.resize(Size(columns: 200, rows: 60)), at: state.now)
     for title in ["CONSUMERS 1", "BINDINGS 2", "MEMBERS 1", "SETTINGS 1"] {

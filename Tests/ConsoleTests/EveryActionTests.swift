@@ -63,6 +63,7 @@ struct ActionCheck {
         case .undo:
             _ = press()
             #expect(state.receipt?.text == "undo: nothing to undo; only deleting one queue can be undone")
+        case .restartShovel, .restartLink, .enableFlag: checkPlugins()
         case .mark, .markRange, .markAll, .invertMarks: checkMarks()
         case .faultMenu, .restartNode, .watch, .probe, .addReplica, .removeReplica, .transferLeader,
             .rebalance:
@@ -118,7 +119,7 @@ struct ActionCheck {
             #expect(state.place == .panel(.queues))
         case .nextPane, .previousPane:
             _ = press()
-            #expect(state.queuePane == (action == .nextPane ? .bindings : .settings))
+            #expect(state.queuePane == (action == .nextPane ? .bindings : QueuePane.allCases.last))
         case .lastView:
             _ = press(after: ["3"])
             #expect(state.panel == .queues)

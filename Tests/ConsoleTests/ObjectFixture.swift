@@ -21,6 +21,7 @@ extension Fixture {
             monitor.vhosts = sample([VhostInfo(name: "/")])
             monitor.policies = sample(policies)
             addSettings(to: &monitor)
+            addPlugins(to: &monitor)
             if var page = monitor.queues.value {
                 for place in page.items.indices where page.items[place].name.hasPrefix("orders.") {
                     page.items[place].policy = "orders"

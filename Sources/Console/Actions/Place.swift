@@ -25,7 +25,7 @@ enum Place: Hashable, Sendable {
     /// Its name for a person.
     var title: String {
         switch self {
-        case .panel(let panel): panel.name.capitalizedFirst
+        case .panel(let panel): panel.plural.capitalizedFirst
         case .detail(let panel): "One \(panel.noun ?? "")"
         }
     }

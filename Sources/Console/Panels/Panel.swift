@@ -11,6 +11,7 @@ public final class Panel: Sendable {
         .overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .policies, .consumers,
         .contexts,
         .users, .permissions, .vhosts, .parameters, .definitions,
+        .shovels, .federationLinks, .featureFlags, .deprecatedFeatures,
     ]
 
     /// Its name in commands, key files and snapshots.
@@ -76,9 +77,12 @@ public final class Panel: Sendable {
     /// What one of its rows is; nil if it is no list.
     var noun: String? { listing?.noun }
 
+    /// What its rows are, in a sentence: by default its name without hyphens.
+    var plural: String { listing?.plural ?? name.replacing("-", with: " ") }
+
     /// A number of its objects: "1 queue", "3 of 9 queues".
     func count(_ count: Int, of total: Int) -> String {
-        let things = (total == 1 ? noun : listing?.plural) ?? name
+        let things = (total == 1 ? noun : nil) ?? plural
         return count == total
             ? "\(Figures.exact(count)) \(things)" : "\(Figures.exact(count)) of \(Figures.exact(total)) \(things)"
     }

@@ -7,7 +7,7 @@ extension Panel {
     public static let connections = Panel(
         "connections", tab: "Conn", key: "4", summary: "every client connection",
         resources: [.list(.connections), .list(.channels)], hides: .otherUsers, listing: connectionListing,
-        detail: connectionDetail,
+        detail: connectionDetail, request: DetailTarget.sessions(of:_:),
         charts: connectionCharts, client: connectionClient, actions: [.closeConnection])
 }
 
@@ -35,7 +35,9 @@ private let connectionListing = Listing(
 
 private func connectionDetail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDetail? {
     let connection = state.monitor.connections.value?.items.first { $0.name == ref.id.name }
-    return connection.map { ObjectDetail($0, state.monitor.channels.value?.items ?? []) }
+    var detail = connection.map { ObjectDetail($0, state.monitor.channels.value?.items ?? []) }
+    if let connection { detail?.prepend(sessionsOf: connection, state) }
+    return detail
 }
 
 private func connectionCharts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {

@@ -29,7 +29,7 @@ enum ConsumerRows {
         row.add(count: details?.number)
         row.add(text: consumer.ackMode)
         // A prefetch does not limit a consumer with auto ack.
-        let prefetch = info.ackRequired == false ? 0 : info.prefetchCount
+        let prefetch = info.isLink ? nil : info.ackRequired == false ? 0 : info.prefetchCount
         row.add(prefetch == 0 ? "∞" : Figures.count(prefetch), by: prefetch.map { $0 == 0 ? .infinity : Double($0) })
         row.add(count: consumer.unacked, role)
         row.add(
@@ -51,6 +51,7 @@ enum ConsumerRows {
 
     private static func words(_ consumer: ListedConsumer) -> String {
         if consumer.info.active == false { return "waiting: another consumer is the single active one." }
+        if consumer.info.isLink { return "an AMQP 1.0 link. Its queue's detail shows the client and the credit." }
         if consumer.info.ackRequired == false { return "auto ack: messages in flight are lost if the client dies." }
         guard let unacked = consumer.unacked else { return "no statistics for its channel." }
         guard unacked > 0 else { return "nothing unacknowledged on its channel." }
@@ -84,7 +85,10 @@ extension ObjectDetail {
         add("vhost", info.queue?.vhost)
         add("user", details?.user)
         add("ack mode", consumer.ackMode)
-        add("prefetch", info.prefetchCount.map { $0 == 0 ? "no limit" : Figures.exact($0) })
+        add(
+            "prefetch",
+            info.isLink ? "link credit (AMQP 1.0)" : info.prefetchCount.map { $0 == 0 ? "no limit" : Figures.exact($0) }
+        )
         add("exclusive", flag: info.exclusive)
         add("state", info.activityStatus)
         head("ITS CHANNEL")

@@ -30,10 +30,12 @@ struct ListedConsumer: Sendable {
         var length = Duration.zero
     }
 
-    /// `siblings` are all consumers of the same channel.
-    init(_ info: ConsumerInfo, channel: ChannelInfo?, siblings: [ConsumerInfo]) {
+    /// `siblings` are all consumers of the same channel. `twin` counts earlier links with the same tag and queue.
+    init(_ info: ConsumerInfo, channel: ChannelInfo?, siblings: [ConsumerInfo], twin: Int = 0) {
         let place = info.channelDetails?.name ?? info.queue?.name ?? ""
-        id = ObjectID(vhost: info.queue?.vhost ?? "", name: "\(info.consumerTag) on \(place)")
+        id = ObjectID(
+            vhost: info.queue?.vhost ?? "", name: "\(info.consumerTag) on \(place)" + (twin > 0 ? " (\(twin + 1))" : "")
+        )
         self.info = info
         self.channel = channel
         channelLimit = UnackedLimit(siblings)
@@ -123,9 +125,12 @@ extension Page<ListedConsumer> {
     init(consumers: [ConsumerInfo], channels: [ChannelInfo]) {
         let byName = Dictionary(channels.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
         let siblings = Dictionary(grouping: consumers, by: \.channelDetails?.name)
+        var links: [ConsumerInfo: Int] = [:]
         let items = consumers.prefix(PolledList.mostConsumers).map { info in
             let name = info.channelDetails?.name
-            return ListedConsumer(info, channel: name.flatMap { byName[$0] }, siblings: siblings[name] ?? [])
+            defer { if info.isLink { links[info, default: 0] += 1 } }
+            return ListedConsumer(
+                info, channel: name.flatMap { byName[$0] }, siblings: siblings[name] ?? [], twin: links[info] ?? 0)
         }
         self.init(
             items: items.sorted { $0.id < $1.id }, page: 1, pageSize: PolledList.mostConsumers,

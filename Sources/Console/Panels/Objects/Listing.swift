@@ -18,6 +18,8 @@ struct Listing: Sendable {
     let preview: Preview
     /// The action that creates an object, which an empty list suggests; nil for none.
     let creating: Action?
+    /// How to create an object if no action does, for an empty list; nil for no hint.
+    let emptyHint: String?
     /// The explanation of the selected row.
     let words: @Sendable (ConsoleState) -> RowWords?
     /// The rows of the loaded objects that pass a filter. A filter with an error hides no row.
@@ -52,7 +54,7 @@ struct Listing: Sendable {
 
     init<Item: Filterable & Encodable>(
         _ noun: String, _ columns: [ObjectColumn], arranger: any ListArranger = LocalArranger(),
-        preview: Preview = .detail, creating: Action? = nil,
+        preview: Preview = .detail, creating: Action? = nil, emptyHint: String? = nil,
         items: @escaping @Sendable (MonitorState) -> Sample<Page<Item>>,
         ref: @escaping @Sendable (Item) -> ObjectRef,
         objects: (@Sendable (MonitorState) -> [ObjectRef])? = nil,
@@ -70,6 +72,7 @@ struct Listing: Sendable {
         sortKeys = arranger.sortKeys(columns)
         self.preview = preview
         self.creating = creating
+        self.emptyHint = emptyHint
         self.words = words
         // Where the broker filters too, it knows only the names.
         let searchesColumns = !arranger.sendsFilter

@@ -29,7 +29,7 @@ extension MonitorState {
 
     /// The text of an empty list.
     func emptyText(_ panel: Panel) -> String {
-        let things = panel.name
+        let things = panel.plural
         if let owner = ownerOfTotals {
             if panel.hides == .otherUsers {
                 return "User \(owner) has no \(things). The tag 'monitoring' shows those of all users."

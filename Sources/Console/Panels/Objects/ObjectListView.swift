@@ -98,6 +98,7 @@ enum ObjectListView {
                 + (listing.arranger.sendsFilter ? " Enter asks the broker." : "")
         }
         let text = state.monitor.emptyText(state.panel)
+        if let hint = listing.emptyHint { return "\(text) \(hint)" }
         guard let creating = listing.creating, !state.gate.isReadOnly else { return text }
         return "\(text) \(state.keyName(of: creating)) declares one."
     }

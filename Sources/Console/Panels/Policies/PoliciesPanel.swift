@@ -24,13 +24,18 @@ extension PolledList<Page<QueueInfo>> {
     /// Every queue without statistics, to count the queues of each policy.
     static let everyQueue = Self(
         "queues without statistics",
-        fetch: { endpoint, vhost throws(EndpointError) in
-            let count = try await endpoint.overview().objectTotals.queues ?? 0
-            guard count <= mostQueues else {
-                return Page(items: [], page: 1, pageSize: 1, filteredCount: count, totalCount: count)
-            }
-            return Page(whole: try await endpoint.everyQueue(vhost: vhost))
-        })
+        fetch: { endpoint, vhost throws(EndpointError) in try await fetchEveryQueue(endpoint, vhost: vhost) })
+
+    /// Requests them; the page is empty and not whole if they are too many.
+    static func fetchEveryQueue(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) -> Page<
+        QueueInfo
+    > {
+        let count = try await endpoint.overview().objectTotals.queues ?? 0
+        guard count <= mostQueues else {
+            return Page(items: [], page: 1, pageSize: 1, filteredCount: count, totalCount: count)
+        }
+        return Page(whole: try await endpoint.everyQueue(vhost: vhost))
+    }
 }
 
 extension MonitorState {

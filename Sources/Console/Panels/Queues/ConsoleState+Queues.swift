@@ -9,12 +9,19 @@ extension ConsoleState {
     /// listed.
     var knownQueue: QueueInfo? {
         guard let id = targetQueue, var queue = readQueue(id) else { return nil }
-        if let detail = monitor.detail.value, detail.target == .quorumQueue(id) { queue.follow(detail.replicas) }
+        queue.follow(replicas(of: id))
         return queue
     }
 
     /// The same queue with its findings.
-    var targetRow: QueueRow? { knownQueue.map { QueueRow($0, seen: monitor.history.queue($0.id)) } }
+    var targetRow: QueueRow? {
+        knownQueue.map { QueueRow($0, seen: monitor.history.queue($0.id), replicas: replicas(of: $0.id)) }
+    }
+
+    /// What the members of a quorum queue report; empty unless the queue is open.
+    private func replicas(of id: QueueID) -> [ReplicaStatus] {
+        monitor.detail.value.flatMap { $0.target == .quorumQueue(id) ? $0.replicas : nil } ?? []
+    }
 
     /// Updates the list of queues while another panel is open: the overview shows it too, and it must not keep the
     /// queues of the previous vhost.

@@ -70,13 +70,14 @@ extension ConsoleState {
             verb == "purge"
             ? "Deletes \(figure(ready)) ready; \(figure(unacked)) unacked stay"
             : "Deletes them with \(figure(ready)) ready and \(figure(unacked)) unacked"
-        var others: [String] = []
+        let held = marked.reduce(0) { $0 &+ $1.heldBack }
+        var others = BlastRadius.sentences(heldBack: held)
         if let leftOut, let reason = refusal(leftOut) {
             let rest = all.count - marked.count - 1
             let more = rest > 0 ? ", and \(Figures.exact(rest)) more" : ""
             others.append("Left out: \(leftOut.name) (\(reason))\(more).")
         }
-        let isMuch = ready.addingReportingOverflow(unacked).partialValue > BlastRadius.typedNameLimit
+        let isMuch = ready &+ unacked &+ held > BlastRadius.typedNameLimit
         let typingReason: String? =
             unknown > 0 ? "No message count for \(words(unknown))" : isMuch ? "Many messages" : nil
         ask(

@@ -70,7 +70,7 @@ enum QueueDetailView {
             ("memory", Figures.bytes(queue.memory)),
         ]
         var pen = 1
-        for (label, value) in figures {
+        for (label, value) in figures.prefix(3) + queue.heldBackFigures + figures.dropFirst(3) {
             guard pen + TextWidth.of(label) + 1 + TextWidth.of(value) < canvas.size.columns else { break }
             pen += canvas.put(label, .dim, column: pen, row: line) + 1
             pen += canvas.put(value, state.showsOldFigures ? .stale : .text, column: pen, row: line) + 2

@@ -10,6 +10,12 @@ enum QueueFinding: Hashable, Sendable {
     case stalled(unacked: Int, limit: Int?, consumer: String?, quiet: Duration)
     /// Messages are ready and there is no consumer.
     case noConsumer(ready: Int)
+    /// Members of a quorum queue, of this many, do not keep up with the leader.
+    case lagging([MemberLag], members: Int)
+    /// Dead letters of a quorum queue are not confirmed behind its dead-letter exchange.
+    case deadLetters(count: Int, target: String)
+    /// Returned messages of a quorum queue wait for their retry.
+    case retrying(count: Int)
     /// Messages wait until they expire and are dead-lettered: the queue needs no consumer.
     case delays(Delay)
     /// More messages are published than consumed. `fullIn`: the time until a declared length limit is reached at this
@@ -30,9 +36,9 @@ enum QueueFinding: Hashable, Sendable {
     var severity: Severity {
         switch self {
         case .down: .critical
-        case .stalled, .noConsumer: .warning
+        case .stalled, .noConsumer, .lagging, .deadLetters: .warning
         case .growing(_, _, let fullIn): fullIn.map { $0 < .seconds(600) } == true ? .warning : .notice
-        case .delays, .draining, .mirrored: .notice
+        case .delays, .retrying, .draining, .mirrored: .notice
         }
     }
 
@@ -44,10 +50,17 @@ enum QueueFinding: Hashable, Sendable {
     private static let leastTrend = 0.5
 
     /// All findings about one queue, the most serious first.
-    static func all(of queue: QueueInfo, limit: UnackedLimit?, seen points: Ring<QueuePoint>) -> [QueueFinding] {
+    static func all(
+        of queue: QueueInfo, limit: UnackedLimit?, seen points: Ring<QueuePoint>, replicas: [ReplicaStatus] = []
+    ) -> [QueueFinding] {
         var findings: [QueueFinding] = []
         if let state = queue.state, !QueueRow.worksInState(state) { findings.append(.down(state: state)) }
         if let stalled = stalled(queue, limit, points) { findings.append(stalled) }
+        let lags = MemberLag.all(replicas)
+        if !lags.isEmpty { findings.append(.lagging(lags, members: replicas.count)) }
+        if queue.hasDeadLetterBacklog, let count = queue.messagesDeadLettered {
+            findings.append(.deadLetters(count: count, target: queue.deadLetterTarget))
+        }
         // A queue that had consumers is not a delay queue: its consumers have left.
         let hadConsumers = points.contains { ($0.deliver ?? 0) > 0 || ($0.ack ?? 0) > 0 }
         let delay = queue.consumers == 0 && !hadConsumers ? Delay(queue) : nil
@@ -59,6 +72,7 @@ enum QueueFinding: Hashable, Sendable {
         // A stream keeps messages that were read, and a delay queue keeps them until they expire. So their growth says
         // nothing about consumers.
         if !queue.isStream, delay == nil, let trend = trend(queue, points) { findings.append(trend) }
+        if let count = queue.messagesDelayed, count > 0 { findings.append(.retrying(count: count)) }
         if queue.mirrors?.isEmpty == false { findings.append(.mirrored) }
         return findings
     }
@@ -76,6 +90,8 @@ enum QueueFinding: Hashable, Sendable {
         guard recent.contains(where: { $0.ack != nil || $0.deliver != nil }) else { return nil }
         let nothingAcked = recent.allSatisfy { ($0.ack ?? 0) == 0 && ($0.unacknowledged ?? 0) > 0 }
         guard nothingAcked else { return nil }
+        // A consumer that returns its messages for a retry sends no acks either, but it gets new deliveries.
+        if queue.messagesDelayed ?? 0 > 0, recent.last?.deliver ?? 0 > 0 { return nil }
         var known: Int?
         switch limit {
         case .unlimited?: return nil
@@ -104,10 +120,12 @@ enum QueueFinding: Hashable, Sendable {
         let falls = zip(recent, recent.dropFirst()).allSatisfy { ($0.ready ?? 0) >= ($1.ready ?? 0) }
         if rises, perSecond >= leastTrend {
             let limit = queue.arguments["x-max-length"]?.integerValue.flatMap { $0 > 0 ? $0 : nil }
-            let fullIn = limit.map { Duration.seconds(max(0, (Double($0) - now) / perSecond)) }
+            // Delayed messages and dead letters count toward the limit.
+            let fullIn = limit.map { Duration.seconds(max(0, (Double($0) - now - Double(queue.heldBack)) / perSecond)) }
             return .growing(perSecond: perSecond, limit: limit, fullIn: fullIn)
         }
-        if falls, perSecond <= -leastTrend {
+        // Messages that are delayed leave the ready ones, but they come back.
+        if falls, perSecond <= -leastTrend, queue.heldBack == 0 {
             return .draining(perSecond: perSecond, emptyIn: .seconds(now / -perSecond))
         }
         return nil
@@ -126,6 +144,12 @@ enum QueueFinding: Hashable, Sendable {
             return "\(held), no ack for \(Figures.age(quiet)). Blocked until \(who) acks or disconnects."
         case .noConsumer(let ready):
             return "\(Figures.exact(ready)) ready, but no consumer is attached."
+        case .lagging(let lags, let members): return MemberLag.sentence(lags, members: members)
+        case .deadLetters(let count, let target):
+            return "\(Figures.messages(count)) dead-lettered, but not confirmed behind \(target). "
+                + "Check that it exists and routes to queues that accept them."
+        case .retrying(let count):
+            return "\(Figures.messages(count)) delayed for a retry; no consumer gets them before their time."
         case .delays(let delay):
             return
                 "A delay queue, no consumer needed: messages wait \(Figures.age(delay.time)), then go to \(delay.target)."

@@ -46,12 +46,12 @@ struct QueueMembers {
 
     private func replicaLines(_ replicas: [ReplicaStatus]) -> [ObjectDetail.Line] {
         let heads = ["TERM", "LOG", "WRITTEN", "COMMIT", "APPLIED", "SNAPSHOT"]
-        let newest = replicas.compactMap(\.commitIndex).max()
+        let lagging = MemberLag.all(replicas).map(\.node)
         return [.row(Self.cells("MEMBER", "ROLE", heads), .dim, nil)]
             + replicas.map { replica in
                 let role = replica.state == "leader" ? "LEADER" : replica.state ?? Figures.notProvided
                 let isOnline = queue.online?.contains(replica.node) ?? true
-                let isBehind = both(newest, replica.commitIndex).map { $0 > $1 } ?? false
+                let isBehind = lagging.contains(replica.node)
                 let figures = [
                     replica.term, replica.lastLogIndex, replica.lastWritten, replica.commitIndex, replica.lastApplied,
                     replica.snapshotIndex,

@@ -61,8 +61,9 @@ extension Mutation {
 
 extension BlastRadius {
     static func purging(_ queue: QueueInfo) -> BlastRadius {
-        BlastRadius(lostMessages: queue.messagesReady) { age in
+        BlastRadius(lostMessages: queue.messagesReady.map { $0 &+ queue.heldBack }) { age in
             var sentences = ["\(number(queue.messagesReady)) ready will be deleted (\(age))."]
+            sentences += Self.sentences(heldBack: queue.heldBack)
             if queue.messagesUnacknowledged != 0 {
                 sentences.append(
                     "\(number(queue.messagesUnacknowledged)) unacked stay with their consumers and may be requeued.")
@@ -74,11 +75,12 @@ extension BlastRadius {
     static func deleting(_ queue: QueueInfo, bindings: [BindingInfo]) -> BlastRadius {
         let (ready, unacked) = (queue.messagesReady, queue.messagesUnacknowledged)
         return BlastRadius(
-            lostMessages: both(ready, unacked).map { $0.addingReportingOverflow($1).partialValue },
+            lostMessages: both(ready, unacked).map { $0.addingReportingOverflow($1).partialValue &+ queue.heldBack },
             // RabbitMQ accepts `if-empty` and `if-unused` for classic queues only.
             allowsOptions: queue.type == nil || queue.type == "classic", undo: .declaring(queue, bindings: bindings)
         ) { age in
             var sentences = ["Deletes the queue with \(number(ready)) ready and \(number(unacked)) unacked (\(age))."]
+            sentences += Self.sentences(heldBack: queue.heldBack)
             if let consumers = queue.consumers, consumers > 0 {
                 sentences.append(consumers == 1 ? "1 consumer is cancelled." : "\(consumers) consumers are cancelled.")
             }

@@ -4,7 +4,7 @@ import Terminal
 
 /// A part of a queue's detail.
 enum QueuePane: String, CaseIterable, Sendable {
-    case consumers, bindings, members, settings
+    case consumers, bindings, members, settings, messages
 
     /// Its title with the number of its items.
     func title(_ state: ConsoleState) -> String {
@@ -13,6 +13,7 @@ enum QueuePane: String, CaseIterable, Sendable {
             case .consumers: state.targetRow?.queue.consumerDetails?.count
             case .bindings: Self.bindings(state)?.count
             case .members: state.targetRow.map { QueueMembers($0.queue).nodes.count }
+            case .messages: state.targetRow?.queue.messages
             case .settings: Self.rules(state)?.count
             }
         return rawValue.uppercased() + (count.map { " \(Figures.exact($0))" } ?? "")
@@ -28,7 +29,8 @@ enum QueuePane: String, CaseIterable, Sendable {
             guard let consumers = state.targetRow?.queue.consumerDetails else {
                 return [.row("not loaded yet", .dim, nil)]
             }
-            return consumers.isEmpty ? [.row("no consumers", .dim, nil)] : table(consumers)
+            if consumers.isEmpty { return [.row("no consumers", .dim, nil)] }
+            return LinkConsumers.lines(consumers, detail(state)?.links, others: table)
         case .bindings:
             if let error = state.monitor.detail.error { return [.row(error.message, .critical, nil)] }
             guard let bindings = bindings(state) else { return [.row("loading …", .dim, nil)] }
@@ -36,6 +38,9 @@ enum QueuePane: String, CaseIterable, Sendable {
         case .members:
             guard let queue = state.targetRow?.queue else { return [.row("not loaded yet", .dim, nil)] }
             return QueueMembers(queue, detail(state)).lines
+        case .messages:
+            guard let queue = state.targetRow?.queue else { return [.row("not loaded yet", .dim, nil)] }
+            return QueueMessages(queue, state.monitor.capabilities).lines
         case .settings:
             guard let rules = rules(state) else { return [.row("not loaded yet", .dim, nil)] }
             return rules.isEmpty ? [.row("no arguments and no policy", .dim, nil)] : rules

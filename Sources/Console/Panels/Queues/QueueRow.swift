@@ -13,10 +13,10 @@ final class QueueRow: Sendable {
     /// What deserves attention, the worst first.
     let findings: [QueueFinding]
 
-    init(_ queue: QueueInfo, seen points: Ring<QueuePoint>) {
+    init(_ queue: QueueInfo, seen points: Ring<QueuePoint>, replicas: [ReplicaStatus] = []) {
         self.queue = queue
         unackedLimit = UnackedLimit(queue.consumerDetails)
-        findings = QueueFinding.all(of: queue, limit: unackedLimit, seen: points)
+        findings = QueueFinding.all(of: queue, limit: unackedLimit, seen: points, replicas: replicas)
     }
 
     /// Whether the queue needs attention.
@@ -77,7 +77,7 @@ enum UnackedLimit: Hashable, Sendable {
         guard let consumers, !consumers.isEmpty else { return nil }
         var sum = 0
         for consumer in consumers where consumer.ackRequired != false {
-            guard let prefetch = consumer.prefetchCount else { return nil }
+            guard let prefetch = consumer.prefetchCount, !consumer.isLink else { return nil }
             if prefetch == 0 {
                 self = .unlimited
                 return

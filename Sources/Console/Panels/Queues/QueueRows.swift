@@ -44,8 +44,11 @@ enum QueueRows {
         column(.text("FEAT", 4, 7, "D durable, A auto-delete, X exclusive, + other arguments", from: wide)) {
             Cell(features($0.queue), .dim)
         },
-        column(.figure("TOTAL", 6, 8, "ready and unacknowledged together", from: wide, by: .messages)) {
+        column(.figure("TOTAL", 6, 8, "ready, unacknowledged and held together", from: wide, by: .messages)) {
             count($0.queue.messages)
+        },
+        column(.figure("HELD", 5, 8, "messages that a quorum queue delays or keeps as dead letters", from: 140)) {
+            $0.queue.heldBack > 0 ? count($0.queue.heldBack) : Cell("")
         },
         column(.figure("BYTES", 6, 10, "size of the message bodies", from: wide)) {
             figure(Figures.bytes($0.queue.messageBytes), isZero: $0.queue.messageBytes == 0)

@@ -37,5 +37,5 @@ private func queueFreshness(_ state: ConsoleState) -> Freshness {
 
 private func queueRequest(_ ref: ObjectRef, _ state: ConsoleState) -> DetailTarget? {
     let hasMembers = state.monitor.capabilities?.changesReplicas == true && state.knownQueue?.type == "quorum"
-    return hasMembers ? .quorumQueue(ref.id) : .queue(ref.id)
+    return LinkConsumers.request(hasMembers ? .quorumQueue(ref.id) : .queue(ref.id), ref.id, state.monitor)
 }

@@ -19,8 +19,7 @@ struct RequeueEffect {
     init(_ queue: QueueInfo?, _ capabilities: EndpointCapabilities?) {
         let isQuorum = queue?.type == "quorum"
         let isRabbitMQ = capabilities?.product == .rabbitMQ
-        let hasDefault = isQuorum && isRabbitMQ && capabilities?.isAtLeast(4, 0) == true
-        let limit = queue.flatMap { Self.limit($0, unlessSet: hasDefault ? Self.defaultLimit : nil) }
+        let limit = queue.flatMap { Self.deliveryLimit(of: $0, capabilities) }
         let isFree = isRabbitMQ && capabilities?.isAtLeast(4, 3) == true
         let isCounted = (isQuorum || capabilities?.product == .lavinMQ) && !isFree
         self.limit = isCounted ? limit : nil
@@ -39,7 +38,9 @@ struct RequeueEffect {
     private static let defaultLimit = 20
 
     /// The queue's delivery limit; nil if it has none.
-    private static func limit(_ queue: QueueInfo, unlessSet standard: Int?) -> Int? {
+    static func deliveryLimit(of queue: QueueInfo, _ endpoint: EndpointCapabilities?) -> Int? {
+        let hasDefault = queue.type == "quorum" && endpoint?.product == .rabbitMQ && endpoint?.isAtLeast(4, 0) == true
+        let standard = hasDefault ? defaultLimit : nil
         let limits = [
             queue.deliveryLimit, queue.arguments["x-delivery-limit"]?.integerValue,
             queue.effectivePolicyDefinition?["delivery-limit"]?.integerValue,

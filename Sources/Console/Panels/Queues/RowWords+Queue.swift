@@ -35,6 +35,9 @@ extension RowWords {
             case 1: "1 consumer"
             case let count?: "\(Figures.exact(count)) consumers"
             }
+        if ready == 0, unacked == 0, queue.heldBack > 0 {
+            return "nothing ready; \(Figures.messages(queue.heldBack)) delayed or kept as dead letters, \(consumers)."
+        }
         if ready == 0, unacked == 0 {
             if queue.consumers == 0 { return "empty, no consumer." }
             return queue.consumers == 1

@@ -1,0 +1,107 @@
+import Management
+import Monitor
+import Terminal
+
+extension Panel {
+    /// The features that RabbitMQ will remove or has removed, and who uses them, in all vhosts.
+    public static let deprecatedFeatures: Panel = Panel(
+        "deprecated-features", tab: "Deprecated", summary: "what RabbitMQ drops, and who still uses it",
+        needs: [.endpoint { endpoint, _ in endpoint.noDeprecations }], resources: [.list(.deprecatedFeatures)],
+        hides: .otherVhosts, isPerVhost: false, listing: deprecationListing, detail: deprecationDetail)
+}
+
+extension PolledList<[DeprecatedUse]> {
+    /// The search reads every queue, which takes RabbitMQ seconds for 10,000. So it runs once a minute.
+    static let deprecatedFeatures = Self(
+        "deprecated features", shortestInterval: .seconds(60), rowCount: { $0.reduce(0) { $0 + $1.users.count } },
+        fetch: { endpoint, _ throws(EndpointError) in try await DeprecatedUse.read(endpoint) })
+}
+
+private let deprecationListing: Listing = Listing(
+    "deprecated feature", DeprecationRows.columns, items: { $0[.deprecatedFeatures].page() }, ref: { $0.ref },
+    unlisted: { ObjectRef(.deprecatedFeatures, ObjectID(vhost: "", name: $0.name)) },
+    totals: { rows in rows.isEmpty ? "" : "\(rows.count(where: \.isProblem)) in use, in all vhosts" },
+    rows: { uses, _ in uses.map(DeprecationRows.row) })
+
+private func deprecationDetail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDetail? {
+    state.monitor[.deprecatedFeatures].value?.first { $0.ref == ref }.map {
+        ObjectDetail($0, screen: state.size.columns)
+    }
+}
+
+/// Deprecated features as rows of a list.
+private enum DeprecationRows {
+    static let columns: [ObjectColumn] = [
+        .name("FEATURE", 26, "RabbitMQ's name for the feature"),
+        .text("IN USE", 6, 0, "whether it is in use; – if that cannot be known"),
+        .figure("USERS", 5, 1, "the queues, policies, channels or nodes that use it"),
+        .text("PHASE", 25, 0, "permitted by default, then denied by default, then removed"),
+        .text("STATE", 9, 2, "whether this broker permits it, by its phase and the configuration"),
+        .text("FIRST USER", 36, 3, "the first object that uses it; Enter lists all"),
+    ]
+
+    static func row(_ use: DeprecatedUse) -> ObjectRow {
+        var row = ObjectRow(use.ref)
+        row.add(text: use.feature.name)
+        row.add(text: use.isUsed.map { $0 ? "yes" : "no" }, use.role)
+        row.add(count: use.userCount > 0 || use.gaps.isEmpty ? use.userCount : nil)
+        row.add(text: use.phase)
+        row.add(text: use.feature.state)
+        row.add(text: use.users.first?.title ?? "", .dim)
+        row.words = "\(use.feature.name): " + [use.words, use.advice].compactMap { $0 }.joined(separator: " ")
+        if use.isUsed == true { row.role = .warning }
+        return row
+    }
+}
+
+extension DeprecatedUse {
+    fileprivate var role: ThemeRole { isUsed == true ? .warning : .text }
+
+    fileprivate var advice: String? { Deprecation.named(feature.name)?.advice }
+
+    /// Its phase at this broker, or else in RabbitMQ 4.3.
+    fileprivate var phase: String? {
+        (feature.phase ?? Deprecation.named(feature.name).map { "in 4.3: \($0.phase)" })?.replacing("_", with: " ")
+            .replacing("4.3: permitted by default", with: "4.3: deprecated")
+    }
+
+    fileprivate var words: String {
+        guard let isUsed else { return "use unknown: \(gaps.joined(separator: "; "))." }
+        guard isUsed else { return "not in use." }
+        guard let first = users.first else { return "in use, says the broker." }
+        return "used by \(first.title)" + (userCount > 1 ? " and \(Figures.exact(userCount - 1)) more." : ".")
+    }
+}
+
+extension DeprecatedUse: Filterable {
+    var filterName: String { feature.name }
+
+    static let filterFields: [FilterField<DeprecatedUse>] = [
+        .text("name", "the feature's full name", \.feature.name),
+        .flag("used", "whether it is in use", \.isUsed),
+        .count("users", "the objects that use it", \.userCount),
+        .text("state", "permitted or denied", \.feature.state),
+    ]
+}
+
+extension ObjectDetail {
+    /// A deprecated feature, with a line for each user that opens it.
+    fileprivate init(_ use: DeprecatedUse, screen: Int) {
+        self.init()
+        needsWholeWidth = true
+        add("in use", use.isUsed.map { $0 ? "yes" : "no" }, use.role)
+        add("phase", use.phase)
+        add("state", use.feature.state)
+        add("provided by", use.feature.providedBy)
+        for case let text? in [use.advice, use.feature.documentation] { add(paragraph: text, screen: screen) }
+        head("USED BY" + (use.userCount > 0 || use.gaps.isEmpty ? " \(Figures.exact(use.userCount))" : ""))
+        for gap in use.gaps { add(paragraph: "Not all is known: \(gap).", .dim, screen: screen) }
+        if use.isUsed == true, use.users.isEmpty, use.gaps.isEmpty {
+            add(paragraph: "The broker finds users in vhosts that this user may not see.", .dim, screen: screen)
+        }
+        lines += use.users.map { .row("\($0.title)  \($0.note)", .text, Link(opens: $0.ref)) }
+        if use.userCount > use.users.count {
+            lines.append(.row("… and \(Figures.exact(use.userCount - use.users.count)) more", .dim, nil))
+        }
+    }
+}

@@ -1,0 +1,115 @@
+import Foundation
+import Management
+import ManagementClient
+import Terminal
+import TestSupport
+import Testing
+
+@testable import Console
+
+/// Shovels, federation links, flags and deprecated features by keys, checked with `curl`.
+@Suite("the panels of RabbitMQ's plugins and features", .ownThread, .serialized)
+struct PluginPanelsTests {
+    private static let flag = "track_qq_members_uids"
+
+    @Test("on a RabbitMQ", arguments: RabbitMQRelease.available(.v4_3))
+    func rabbitMQ(_ release: RabbitMQRelease) async throws {
+        let folder = try TemporaryFolder()
+        try "[{rabbit, [{forced_feature_flags_on_init, {rel, [], [\(Self.flag)]}}]}].\n"
+            .write(toFile: folder.path + "/advanced.config", atomically: true, encoding: .utf8)
+        let broker = try await TestBroker.rabbitMQ(
+            release, plugins: ["rabbitmq_shovel_management", "rabbitmq_federation_management"], data: folder.path)
+        defer { withExtendedLifetime(folder) { broker.kill() } }
+        let api = API(url: try #require(broker.managementURL))
+        let uri = broker.uri
+        let desk = try Desk(api.url, mover: ShovelMover(endpoints: []))
+        do {
+            try await restartShovel(desk, api, uri)
+            try await restartLink(desk, api, uri)
+            try await enableFlag(desk, api)
+            try await findTransientQueue(desk, api)
+        } catch {
+            Issue.record(error)
+        }
+        await desk.close()
+    }
+
+    private func restartShovel(_ desk: Desk, _ api: API, _ uri: String) async throws {
+        try api.put(
+            "parameters/shovel/%2F/s",
+            #"{"value":{"src-uri":"\#(uri)","src-queue":"from","dest-uri":"amqp://","dest-queue":"to"}}"#)
+        try await restart(in: .shovels, desk, api)
+        try Clients.publish(3, to: "from", at: uri)
+        try await eventually("the moved messages") { try Clients.look(at: "to", at: uri).ready == 3 ? true : nil }
+        try api.call("DELETE", "parameters/shovel/%2F/s")
+        try await eventually("the end of the shovel") { try api.connections().isEmpty ? true : nil }
+    }
+
+    private func restartLink(_ desk: Desk, _ api: API, _ uri: String) async throws {
+        try api.put("parameters/federation-upstream/%2F/up", #"{"value":{"uri":"\#(uri)","queue":"from"}}"#)
+        try api.put("policies/%2F/fed", #"{"pattern":"^to$","definition":{"federation-upstream":"up"}}"#)
+        try await restart(in: .federationLinks, desk, api)
+    }
+
+    /// Restarts the only row of a panel, and waits until its two connections are replaced by new ones.
+    private func restart(in panel: Panel, _ desk: Desk, _ api: API) async throws {
+        let before = try await eventually("two connections") {
+            let names = try api.connections()
+            return names.count == 2 ? names : nil
+        }
+        await desk.run(panel.name)
+        try await desk.wait(for: "a running row") { $0.panel == panel && $0.list.selectedRow?.isProblem == false }
+        await desk.press([.enter])
+        #expect(!desk.state.render().text.contains("guest:guest"))
+        try await confirm("r", desk)
+        try await eventually("two new connections") {
+            let names = try api.connections()
+            return names.count == 2 && names.isDisjoint(with: before) ? true : nil
+        }
+    }
+
+    private func enableFlag(_ desk: Desk, _ api: API) async throws {
+        #expect(try api.call("GET", "feature-flags").contains(#""state":"disabled""#))
+        await desk.run("feature-flags")
+        await desk.press(["!"])
+        try await desk.wait(for: "the disabled flag") { $0.list.selection?.name == Self.flag }
+        try await confirm("e", desk)
+        #expect(try !api.call("GET", "feature-flags").contains(#""state":"disabled""#))
+    }
+
+    private func findTransientQueue(_ desk: Desk, _ api: API) async throws {
+        try api.put("queues/%2F/scratch", #"{"durable":false}"#)
+        await desk.run("deprecated-features")
+        await desk.press(["!"])
+        try await desk.wait(for: "the feature in use") { $0.list.selection?.name == "transient_nonexcl_queues" }
+        await desk.press([.enter, "G", .enter])
+        #expect(desk.state.list.opened == .queue(QueueID(vhost: "/", name: "scratch")))
+    }
+
+    private func confirm(_ key: Key, _ desk: Desk) async throws {
+        await desk.press([key, .tab])
+        try await desk.answer { _ in .enter }
+        #expect(desk.state.receipt?.outcome == .accepted, "\(desk.state.render().text)")
+    }
+}
+
+/// The management API, called by another program than the console.
+private struct API {
+    let url: String
+
+    @discardableResult
+    func call(_ method: String, _ path: String, _ options: [String] = []) throws -> String {
+        try TestSupport.Command.output(
+            ["curl", "-sSf", "--noproxy", "*", "-u", "guest:guest", "-X", method, "\(url)/api/\(path)"] + options)
+    }
+
+    func put(_ path: String, _ body: String) throws {
+        try call("PUT", path, ["-H", "content-type: application/json", "-d", body])
+    }
+
+    /// The names of the open connections. Without statistics the list is current.
+    func connections() throws -> Set<String> {
+        let json = try call("GET", "connections?disable_stats=true")
+        return Set(try JSONDecoder().decode([ConnectionInfo].self, from: Data(json.utf8)).map(\.name))
+    }
+}
