@@ -73,7 +73,7 @@ struct PluginPanelsTests {
         await desk.run("feature-flags")
         await desk.press(["!"])
         try await desk.wait(for: "the disabled flag") { $0.list.selection?.name == Self.flag }
-        try await confirm("e", desk)
+        try await confirm("c", desk)
         #expect(try !api.call("GET", "feature-flags").contains(#""state":"disabled""#))
     }
 

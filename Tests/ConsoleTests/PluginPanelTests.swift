@@ -94,7 +94,7 @@ private func notOnWarren(panel: Panel) throws {
 private func flagRows() throws {
     var state = try console(.featureFlags)
     #expect(state.list.rows.map(\.isProblem) == [true, false, false])
-    _ = state.press(["G", "e"])
+    _ = state.press(["G", "c"])
     #expect(state.dialog == nil && state.receipt?.text.contains("quorum_queue is enabled already") == true)
 }
 

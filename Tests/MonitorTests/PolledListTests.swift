@@ -54,7 +54,7 @@ func polledPerVhost() {
 func costlyList() {
     let costly = PolledList<Int>("costly", shortestInterval: .seconds(60), fetch: { _, _ in 1 })
     var core = core(showing: [.list(costly)])
-    #expect(answer(.started, &core) == [nil])
+    #expect(answer(.started, &core, as: EndpointCapabilities(product: .rabbitMQ, version: "4.3.6")) == [nil])
     #expect(core.state[costly].interval == .seconds(60))
     #expect(answer(.refresh, &core) == [nil])
 }

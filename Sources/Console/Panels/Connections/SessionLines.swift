@@ -63,8 +63,9 @@ private struct SessionLines {
     private mutating func add(_ link: SessionInfo.Link, _ direction: String) {
         let figures = [link.credit, link.unconfirmed, link.deliveryCount].map(Figures.count)
         let hasTimedOut = link.hasTimedOut == true
-        let name = (link.name ?? Figures.notProvided) + (hasTimedOut ? " (timed out)" : "")
-        let text = cells(direction, link.address ?? "(named by each message)", figures, name)
+        let name = link.name ?? Figures.notProvided
+        let text = cells(
+            hasTimedOut ? "timed out" : direction, link.address ?? "(named by each message)", figures, name)
         let opens = vhost.flatMap(link.object)
         lines.append(.row(text, hasTimedOut ? .warning : .text, opens.map { ObjectDetail.Link(opens: $0) }))
     }

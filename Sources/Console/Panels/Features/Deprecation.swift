@@ -106,7 +106,9 @@ struct DeprecationSearch {
             } else if try await endpoint.capabilities().user?.has(.monitoring) == false {
                 gaps[list] = "the channels of other users need the tag monitoring"
             }
-        case .nodes: nodes = try await endpoint.nodes()
+        case .nodes:
+            // A Warren without a data directory reports the type "ram" too, which is not RabbitMQ's feature.
+            if try await endpoint.capabilities().product == .rabbitMQ { nodes = try await endpoint.nodes() }
         }
     }
 

@@ -35,7 +35,7 @@ extension Need {
 
 extension Action {
     static let enableFlag = Action(
-        name: "enable-flag", defaultKeys: ["e"], label: "enable",
+        name: "enable-flag", defaultKeys: ["c"], label: "enable",
         description: "enable the feature flag on all nodes, for good",
         group: .change, isDangerous: true, needsSelection: true,
         needs: [.featureFlags, .tag(.administrator), .disabledFlag], footerRank: 2, naming: .target,

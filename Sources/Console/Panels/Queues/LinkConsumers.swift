@@ -33,7 +33,8 @@ enum LinkConsumers {
         return .row(
             cells(
                 link.name ?? Figures.notProvided, Figures.count(link.credit), Figures.count(link.deliveryCount),
-                connection.user ?? Figures.notProvided, connection.title),
+                connection.user ?? Figures.notProvided, connection.title)
+                + (link.hasTimedOut == true ? " timed out" : ""),
             link.hasTimedOut == true ? .warning : .text, ObjectDetail.Link(opens: .connection(connection.name)))
     }
 

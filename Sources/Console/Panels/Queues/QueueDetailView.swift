@@ -145,7 +145,7 @@ enum QueueDetailView {
         let panes = QueuePane.allCases
         let fits = panes.reduce(0) { $0 + width($1, state) } <= state.size.columns - 2
         guard state.size.columns >= wideScreen, !fits, rows >= 2 * leastRows else { return [panes] }
-        return [Array(panes.prefix(2)), Array(panes.dropFirst(2))]
+        return [[.consumers, .bindings, .messages], [.members, .settings]]
     }
 
     /// The width of a part, with the space after it.

@@ -6,23 +6,24 @@ import Terminal
 struct QueueMessages {
     private(set) var lines: [ObjectDetail.Line] = []
 
-    /// Figures that the broker does not have are left out.
+    /// A small screen has room for four lines, so the figures that the top of the detail lacks come first.
     init(_ queue: QueueInfo, _ endpoint: EndpointCapabilities?) {
+        // LavinMQ accepts the type "quorum", and otherwise ignores it.
+        if queue.type == "quorum", endpoint?.product != .lavinMQ {
+            add("delivery limit", Self.limit(queue, endpoint))
+            if let retry = queue.delayedRetry { add("delayed retry", Self.words(retry: retry)) }
+        }
+        if let delayed = queue.messagesDelayed, delayed > 0 { add("delayed", count: delayed, Self.retryTimes(queue)) }
+        if let dead = queue.messagesDeadLettered, dead > 0 {
+            let note = "not yet confirmed behind \(queue.deadLetterTarget)"
+            add("dead letters", count: dead, note, queue.hasDeadLetterBacklog ? .warning : .text)
+        }
         add("ready", count: queue.messagesReady, "")
         if let returned = queue.messagesReturned, returned > 0 {
             add("  returned", count: returned, "delivered before; they go first")
         }
         for (priority, count) in queue.priorities { add("  priority \(priority)", count: count, "") }
         add("unacked", count: queue.messagesUnacknowledged, "")
-        if let delayed = queue.messagesDelayed { add("delayed", count: delayed, Self.retryTimes(queue)) }
-        if let dead = queue.messagesDeadLettered {
-            let note = dead > 0 ? "not yet confirmed behind \(queue.deadLetterTarget)" : ""
-            add("dead letters", count: dead, note, queue.hasDeadLetterBacklog ? .warning : .text)
-        }
-        add("total", count: queue.messages, "")
-        guard queue.type == "quorum", endpoint?.product != .lavinMQ else { return }
-        add("delivery limit", Self.limit(queue, endpoint))
-        if let retry = queue.delayedRetry { add("delayed retry", Self.words(retry: retry)) }
     }
 
     private mutating func add(_ label: String, count: Int?, _ note: String, _ role: ThemeRole = .text) {

@@ -47,7 +47,7 @@ enum QueueRows {
         column(.figure("TOTAL", 6, 8, "ready, unacknowledged and held together", from: wide, by: .messages)) {
             count($0.queue.messages)
         },
-        column(.figure("HELD", 5, 8, "messages that a quorum queue delays or keeps as dead letters", from: 140)) {
+        column(.figure("HELD", 5, 14, "messages that a quorum queue delays or keeps as dead letters", from: 140)) {
             $0.queue.heldBack > 0 ? count($0.queue.heldBack) : Cell("")
         },
         column(.figure("BYTES", 6, 10, "size of the message bodies", from: wide)) {
