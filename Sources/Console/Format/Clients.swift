@@ -26,8 +26,9 @@ extension ConnectionInfo {
 }
 
 extension ConsumerInfo {
-    /// Its client; its tag if the client has said nothing of itself.
+    /// Its client; its tag if the client has said nothing of itself. The tag of a link is only a number.
     var title: String {
-        (channelDetails?.client == ClientName() ? nil : channelDetails?.clientTitle) ?? consumerTag
+        if isLink { return "its AMQP 1.0 client" }
+        return (channelDetails?.client == ClientName() ? nil : channelDetails?.clientTitle) ?? consumerTag
     }
 }

@@ -53,8 +53,3 @@ enum LinkConsumers {
         return "\(name.cell(22)) \(figures) \(user.cell(10)) \(client)"
     }
 }
-
-extension ConsumerInfo {
-    /// Its name in a sentence. The tag of a link is only a number.
-    var title: String { isLink ? "its AMQP 1.0 client" : consumerTag }
-}
