@@ -1,0 +1,42 @@
+/// Finds the routing keys that two topic patterns both match: `order.*` and `*.eu` share `order.eu`.
+struct TopicOverlap {
+    private typealias Words = ArraySlice<Substring>
+
+    /// The work doubles with each `#`, so it has a limit.
+    private var stepsLeft = 2_000
+    private var found: Set<[Substring]> = []
+
+    /// Patterns that together match exactly the shared keys; nil if they are too many or too long for a binding.
+    static func patterns(_ one: String, _ other: String) -> Set<String>? {
+        var overlap = TopicOverlap()
+        overlap.walk(words(one), words(other), after: [])
+        // No key consists of one empty word: the empty key has no word.
+        let patterns = Set(overlap.found.subtracting([[""]]).map { $0.joined(separator: ".") })
+        return overlap.stepsLeft >= 0 && patterns.allSatisfy { $0.utf8.count <= 255 } ? patterns : nil
+    }
+
+    private static func words(_ pattern: String) -> Words {
+        pattern.isEmpty ? [] : pattern.split(separator: ".", omittingEmptySubsequences: false)[...]
+    }
+
+    private mutating func walk(_ one: Words, _ other: Words, after shared: [Substring]) {
+        stepsLeft -= 1
+        guard stepsLeft >= 0 else { return }
+        switch (one.first, other.first) {
+        case (nil, nil): found.insert(shared)
+        case ("#", "#"):
+            // Both take any words, until one of the two ends.
+            let shared = shared.last == "#" ? shared : shared + ["#"]
+            walk(one.dropFirst(), other, after: shared)
+            walk(one, other.dropFirst(), after: shared)
+        case ("#", let word):
+            // The `#` ends here, or takes the other pattern's word.
+            walk(one.dropFirst(), other, after: shared)
+            if let word { walk(one, other.dropFirst(), after: shared + [word]) }
+        case (_, "#"): walk(other, one, after: shared)
+        case (let left?, let right?) where left == right || left == "*" || right == "*":
+            walk(one.dropFirst(), other.dropFirst(), after: shared + [left == "*" ? right : left])
+        default: break
+        }
+    }
+}
