@@ -32,6 +32,10 @@ public final class ClientChannel: @unchecked Sendable {
     /// Called when the broker closed the channel or the connection ended.
     public var onEnd: ((ClientError) -> Void)?
 
+    /// Most octets kept of a body that comes in several frames; the rest is dropped as it arrives. The message's header
+    /// has the whole size.
+    public var keptBodyBytes = Int.max
+
     /// A delivered message; its bytes are valid during the callback.
     public struct Delivery {
         /// Number of the delivery on its channel.
@@ -53,6 +57,7 @@ public final class ClientChannel: @unchecked Sendable {
         var isReturn = false
         /// Length of the body, once the header has come.
         var expected: UInt64?
+        var received: UInt64 = 0
         var body: [UInt8] = []
     }
 
@@ -210,11 +215,15 @@ public final class ClientChannel: @unchecked Sendable {
 
     @inline(__always)
     private func receiveBody(_ payload: UnsafeRawBufferPointer) {
-        guard let expected = content?.expected else { return }
-        if content?.body.isEmpty ?? true, UInt64(payload.count) == expected { return deliver(payload) }
-        if content?.body.isEmpty ?? true { content?.body.reserveCapacity(Int(min(expected, Self.reserved))) }
-        content?.body.append(contentsOf: payload)
-        guard let whole = content, UInt64(whole.body.count) >= expected else { return }
+        guard let expected = content?.expected, let received = content?.received else { return }
+        if received == 0 {
+            if UInt64(payload.count) == expected { return deliver(payload) }
+            content?.body.reserveCapacity(min(Int(min(expected, Self.reserved)), keptBodyBytes))
+        }
+        let room = max(0, keptBodyBytes - (content?.body.count ?? 0))
+        content?.body.append(contentsOf: UnsafeRawBufferPointer(rebasing: payload.prefix(room)))
+        content?.received += UInt64(payload.count)
+        guard let whole = content, whole.received >= expected else { return }
         whole.body.withUnsafeBytes { deliver($0) }
     }
 
