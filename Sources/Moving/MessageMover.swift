@@ -12,7 +12,7 @@ public struct MessageMover: MessageMoving {
     /// Returns the broker's AMQP addresses. Called for each move, because nodes come and go.
     public typealias Addresses = @Sendable () async throws(EndpointError) -> [AMQPURI]
 
-    private let addresses: Addresses
+    let addresses: Addresses
     private let fallback: (any MessageMoving)?
 
     /// A mover that uses the first address that answers, and ignores the virtual hosts of the addresses. If none

@@ -1,0 +1,138 @@
+internal import AMQP
+internal import AMQPClient
+internal import Management
+internal import Synchronization
+
+/// Copies the messages of an exchange through a temporary queue. The queue is exclusive, so the broker deletes it with
+/// its bindings when the connection ends, also if this process is killed.
+final class ExchangeTail: MessageSource {
+    /// Most bytes that wait in the queue.
+    private static let backlogBytes: Int64 = 32 << 20
+    /// The queue's length is read every second. Bindings and statistics are read at every fifth time.
+    private static let looksPerReading = 5
+
+    private let order: TailOrder
+    private let queue = TailOrder.queuePrefix + String(UInt64.random(in: .min ... .max), radix: 16)
+    private let inbox: Inbox
+    private let status = Mutex(TailStatus(plan: TailPlan(bindings: [])))
+    private let watching = Mutex<Task<Void, Never>?>(nil)
+
+    private init(_ order: TailOrder, _ inbox: Inbox) {
+        self.order = order
+        self.inbox = inbox
+    }
+
+    static func begin(
+        _ order: TailOrder, _ plan: TailPlan, into inbox: Inbox, at endpoint: any Inspecting
+    ) async throws(ClientError) -> ExchangeTail {
+        let tail = ExchangeTail(order, inbox)
+        try await inbox.channel.call(QueueDeclare(queue: tail.queue, exclusive: true, arguments: tail.arguments))
+        try await inbox.consume(tail.queue, prefetch: UInt16(clamping: order.rate), isStream: false)
+        try await tail.bind(plan)
+        tail.watching.withLock { $0 = Task { await tail.watch(endpoint) } }
+        return tail
+    }
+
+    /// An argument overrides the vhost's default and a policy that happens to match the queue's name.
+    private var arguments: FieldTable {
+        [
+            "x-queue-type": .string("classic"),
+            "x-max-length": .int64(Int64(order.backlog)), "x-max-length-bytes": .int64(Self.backlogBytes),
+            // With a policy's `reject-publish`, a full queue would make the broker nack the publishers' messages.
+            "x-overflow": .string("drop-head"),
+            // With a policy's dead-letter exchange, the dropped copies would fill a real queue. No queue has this name.
+            "x-dead-letter-exchange": .string(""), "x-dead-letter-routing-key": .string(queue + ".dropped"),
+        ]
+    }
+
+    var tail: TailStatus? { status.withLock { $0 } }
+
+    /// The prefetch is the rate, and each message keeps its place in it for a second.
+    func take(atMost count: Int) throws(EndpointError) -> [ReadMessage] {
+        try inbox.take(atMost: count, acknowledgeAfter: .seconds(1))
+    }
+
+    func close() async {
+        watching.withLock { $0.take() }?.cancel()
+        await inbox.close()
+    }
+
+    /// Changes the queue's bindings to those of a plan.
+    private func bind(_ plan: TailPlan) async throws(ClientError) {
+        let (old, exchange) = (status.withLock { $0.plan.bindings }, order.exchange.name)
+        try await inbox.channel.call(
+            all: old.subtracting(plan.bindings).map {
+                QueueUnbind(queue: queue, exchange: exchange, routingKey: $0.key, arguments: FieldTable($0.arguments))
+            })
+        try await inbox.channel.call(
+            all: plan.bindings.subtracting(old).map {
+                QueueBind(queue: queue, exchange: exchange, routingKey: $0.key, arguments: FieldTable($0.arguments))
+            })
+        status.withLock { $0.plan = plan }
+    }
+
+    // MARK: Watching
+
+    /// Follows the exchange's bindings and counts what is dropped. If the bindings cannot be read, the tail ends: the
+    /// copy of a binding that was removed would hide unroutable messages.
+    private func watch(_ endpoint: any Inspecting) async {
+        var (look, left) = (0, 0)
+        do {
+            while true {
+                try await Task.sleep(for: .seconds(1))
+                // Counted a look later, so that messages on their way here are not taken for dropped.
+                let dropped = left - inbox.received
+                status.withLock { $0.skipped = max($0.skipped, dropped) }
+                look += 1
+                var published: Int?
+                if look.isMultiple(of: Self.looksPerReading) {
+                    try await bind(try await TailPlan.read(order, at: endpoint))
+                    published = try await self.published(at: endpoint)
+                }
+                let waiting = try await measureQueue()
+                if let published { left = max(0, published) - waiting }
+            }
+        } catch let error as EndpointError {
+            inbox.fail("its bindings could not be renewed: \(error.message)")
+        } catch {
+            inbox.fail("\(error)")
+        }
+    }
+
+    /// How many messages the broker has put into the queue; nil while it has no statistics.
+    private func published(at endpoint: any Inspecting) async throws(EndpointError) -> Int? {
+        try await endpoint.queue(vhost: order.exchange.vhost, name: queue).messageStats?.publish?.value
+    }
+
+    private func measureQueue() async throws(ClientError) -> Int {
+        guard case .queueDeclareOK(let found) = try await inbox.channel.call(QueueDeclare(queue: queue, passive: true))
+        else { throw .protocolViolation("a wrong answer to queue.declare") }
+        let waiting = Int(found.messageCount)
+        status.withLock {
+            $0.waiting = waiting
+            $0.wasFull = $0.wasFull || waiting >= order.backlog
+        }
+        return waiting
+    }
+}
+
+extension FieldTable {
+    /// The arguments of a binding, as the management API has listed them.
+    fileprivate init(_ arguments: [String: JSONValue]) {
+        self.init(arguments.sorted { $0.key < $1.key }.map { Pair(name: $0.key, value: FieldValue($0.value)) })
+    }
+}
+
+extension FieldValue {
+    fileprivate init(_ json: JSONValue) {
+        switch json {
+        case .null: self = .void
+        case .bool(let flag): self = .boolean(flag)
+        case .integer(let number): self = .int64(Int64(number))
+        case .number(let number): self = .double(number)
+        case .string(let text): self = .string(text)
+        case .array(let values): self = .array(values.map(FieldValue.init))
+        case .object(let fields): self = .table(FieldTable(fields))
+        }
+    }
+}

@@ -1,0 +1,79 @@
+internal import AMQP
+internal import AMQPClient
+internal import Foundation
+public import Management
+
+extension MessageMover: MessageReading {
+    /// Begins to read at the first address that answers; see ``MessageReading``.
+    public func begin(
+        _ order: ReadOrder, at endpoint: any Inspecting
+    ) async throws(EndpointError) -> any MessageSource {
+        switch order {
+        case .tail(let order):
+            let plan = try await TailPlan.read(order, at: endpoint)
+            return try await connect("the tail", in: order.exchange.vhost) { inbox throws(ClientError) in
+                try await ExchangeTail.begin(order, plan, into: inbox, at: endpoint)
+            }
+        case .stream(let id, let start):
+            // Any other queue would ignore the offset, and delete the messages that are acknowledged.
+            guard try await endpoint.queue(vhost: id.vhost, name: id.name).type == "stream" else {
+                throw .notBegun("reading", reason: "\(id.name) is not a stream")
+            }
+            return try await connect("reading the stream", in: id.vhost) { inbox throws(ClientError) in
+                try await StreamSource.begin(id.name, from: start, into: inbox)
+            }
+        }
+    }
+
+    /// Opens a connection for a source, and closes it again if the source does not begin.
+    private func connect(
+        _ what: String, in vhost: String, _ begin: (Inbox) async throws(ClientError) -> any MessageSource
+    ) async throws(EndpointError) -> any MessageSource {
+        var failure = EndpointError.notBegun(what, reason: "no AMQP address is known")
+        for var uri in try await addresses() {
+            uri.virtualHost = vhost
+            var connection: ClientConnection?
+            do throws(ClientError) {
+                let opened = try await ClientConnection.open(uri)
+                connection = opened
+                return try await begin(Inbox(opened, try await opened.openChannel()))
+            } catch {
+                await connection?.close()
+                if case .refused(let code, let text) = error { throw .refused(what, reason: "\(code) \(text)") }
+                failure = .notBegun(what, reason: "\(error); --amqp names another address")
+            }
+        }
+        throw failure
+    }
+}
+
+/// Reads a stream. An acknowledgement removes nothing from a stream: it only asks for more messages.
+private struct StreamSource: MessageSource {
+    private static let prefetch: UInt16 = 100
+
+    let inbox: Inbox
+    var tail: TailStatus? { nil }
+
+    static func begin(_ name: String, from start: StreamStart, into inbox: Inbox) async throws(ClientError) -> Self {
+        try await inbox.consume(name, prefetch: prefetch, isStream: true, ["x-stream-offset": argument(start)])
+        return StreamSource(inbox: inbox)
+    }
+
+    private static func argument(_ start: StreamStart) -> FieldValue {
+        switch start {
+        case .first: .string("first")
+        case .last: .string("last")
+        case .next: .string("next")
+        case .offset(let offset): .int64(Int64(max(0, offset)))
+        case .time(let seconds): .timestamp(UInt64(clamping: seconds))
+        // LavinMQ does not know RabbitMQ's intervals, such as "15m".
+        case .ago(let seconds): .timestamp(UInt64(clamping: Int(Date().timeIntervalSince1970) - max(0, seconds)))
+        }
+    }
+
+    func take(atMost count: Int) throws(EndpointError) -> [ReadMessage] {
+        try inbox.take(atMost: count, acknowledgeAfter: .zero)
+    }
+
+    func close() async { await inbox.close() }
+}
