@@ -237,7 +237,7 @@ let package = Package(
         .testTarget(
             name: "ConsoleEndToEndTests",
             dependencies: [
-                "AMQPClient", "Console", "Management", "ManagementClient", "Monitor", "Moving", "Terminal",
+                "AMQP", "AMQPClient", "Console", "Management", "ManagementClient", "Monitor", "Moving", "Terminal",
                 "TestSupport",
             ],
             swiftSettings: settings),

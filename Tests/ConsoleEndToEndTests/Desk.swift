@@ -13,12 +13,14 @@ final class Desk {
     let client: PollingClient
     private let endpoint: RemoteEndpoint
     private let mover: any MessageMoving
+    private let readings: Readings
     private let news: News
     private let polling: Task<Void, Never>
 
     /// The monitor's latest state.
     private final class News: Sendable {
         let latest = Mutex<MonitorState?>(nil)
+        let events = Mutex<[ConsoleEvent]>([])
     }
 
     /// A console on a management API; it must be closed.
@@ -29,6 +31,7 @@ final class Desk {
         let settings = ConsoleSettings(themes: try ThemeLibrary(wanted: nil, environment: [:]))
         let news = News()
         self.news = news
+        readings = Readings(mover) { event in news.events.withLock { $0.append(event) } }
         client = PollingClient(endpoints: [endpoint], interval: .seconds(1), queues: settings.queues) { state in
             news.latest.withLock { $0 = state }
         }
@@ -40,6 +43,7 @@ final class Desk {
 
     /// Ends the polling.
     func close() async {
+        readings.close()
         polling.cancel()
         await polling.value
         await endpoint.shutdown()
@@ -84,6 +88,9 @@ final class Desk {
     /// Passes the monitor's latest state to the console.
     private func read() async {
         if let monitor = news.latest.withLock({ $0.take() }) { await take(.monitor(monitor)) }
+        for event in news.events.withLock({ events in
+            defer { events = [] }; return events
+        }) { await take(event) }
         await take(.tick)
     }
 
@@ -93,8 +100,9 @@ final class Desk {
             case .reread(let ticket, let mutation):
                 await take(.reread(ticket, await mutation.readAnew(endpoint)))
             case .perform(let mutation):
-                let context = Mutation.Context(endpoint: endpoint, monitor: client, mover: mover)
+                let context = Mutation.Context(endpoint: endpoint, monitor: client, mover: mover, readings: readings)
                 await take(.performed(mutation, await mutation.run(context)))
+            case .read(let command): readings.follow(command, at: endpoint)
             default: client.follow(effect)
             }
         }

@@ -180,13 +180,14 @@ private struct Walk {
         let reason = desk.state.refusal(of: action)
         // The Failover panel keeps its picture by itself, some time after a crash.
         let wasLive = desk.state.isLive
+        let group = (action.standIn(desk.state) ?? action).group
         await desk.press([action.defaultKeys[0]])
         if let reason {
             #expect(desk.state.dialog == nil && desk.state.receipt?.text.contains(reason) == true, "\(what)")
             return
         }
         offered.insert(action)
-        guard action.group == .change else {
+        guard group == .change else {
             #expect(desk.state.receipt?.outcome != .failed, "\(what): \(desk.state.receipt?.text ?? "")")
             try await close()
             // Undo what the key has switched.
@@ -242,6 +243,7 @@ private struct Walk {
             try await desk.wait(for: "a third member") { ($0.targetRow?.queue.members ?? []).count == 3 }
         case .removeReplica:
             try await desk.wait(for: "two members") { ($0.targetRow?.queue.members ?? []).count == 2 }
+        case .tail: await desk.press([.escape])
         case .faultMenu:
             try await desk.wait(for: "a node that is down") { !$0.monitor.clusterNodes.allSatisfy(\.isServing) }
         case .restartNode:

@@ -57,6 +57,9 @@ struct ActionCheck {
         case .declareQueue, .declareExchange, .bind, .publish, .getMessages, .move, .setPolicy: checkForm()
         case .purgeQueue, .deleteQueue, .deleteExchange, .closeConnection, .clearPolicy: checkConfirmation()
         case _ where Self.administration[action] != nil: try checkAdministration()
+        case .tail, .readStream, .filterMessages, .bodyFormat, .previousMessage, .nextMessage, .changeReading,
+            .readAgain:
+            try checkReading()
         case .unbind:
             _ = press()
             #expect(state.receipt?.text.hasPrefix("unbind: choose a binding") == true)
@@ -83,7 +86,7 @@ struct ActionCheck {
             #expect(state.theme.name != before)
         case .stopMove:
             _ = press()
-            #expect(state.receipt?.text == "stop: no messages are being moved")
+            #expect(state.receipt?.text == "stop: no messages are being moved or read")
         case .redraw: #expect(press() == [.redraw])
         case .suspend: #expect(press() == [.suspend])
         case .quit: #expect(press() == [.quit])

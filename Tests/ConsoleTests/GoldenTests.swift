@@ -66,6 +66,11 @@ struct Screens {
             _ = state.press(screen.keys)
             text += "== \(screen.name)\n" + state.render().golden
         }
+        for (name, state) in try ReadingFixture.screens(size) {
+            var state = state
+            state.theme = try #require(state.settings.themes.themes.first { $0.name == theme })
+            text += "== \(name)\n" + state.render().golden
+        }
         return text
     }
 

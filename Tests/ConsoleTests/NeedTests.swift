@@ -51,7 +51,6 @@ private let exclusive = first { $0.exclusive = true }
 private let minority = first { $0.state = "minority" }
 
 private let impossible = [
-    Impossible("get from a stream", .getMessages, "only consumers can read a stream", stream),
     Impossible("purge a stream", .purgeQueue, "streams cannot be purged; they drop messages by age and size", stream),
     Impossible("move out of a stream", .move, "messages cannot be taken out of a stream", stream),
     Impossible("purge an exclusive queue", .purgeQueue, "exclusive to the connection", exclusive),

@@ -27,6 +27,8 @@ struct Action: Sendable {
     var footerRank: Int?
     /// The panels whose objects its command takes by name: `:purge orders.eu`.
     var naming = Naming.none
+    /// The action that runs instead on the selected object, with its own conditions; nil if none does.
+    var standIn: @Sendable (ConsoleState) -> Action? = { _ in nil }
     /// How it moves a selection; nil if it moves none.
     var step: Step?
     /// Does it. ``ConsoleState/perform(_:)`` has checked the conditions before.

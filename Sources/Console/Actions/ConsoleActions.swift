@@ -12,9 +12,10 @@ extension Action {
 
     static let stopMove = Action(
         name: "stop", defaultKeys: ["S"], label: "stop",
-        description: "stop the running move of messages", scope: .everywhere,
-        group: .change, needs: [.runningMove],
+        description: "stop the running move of messages, or the tail", scope: .everywhere,
+        group: .change, needs: [.runningMove], footerRank: 4,
         run: { state in
+            guard state.moving != nil else { return state.stopReading() }
             state.moving?.isStopping = true
             return [.stopMove]
         })

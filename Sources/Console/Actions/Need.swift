@@ -29,6 +29,7 @@ extension ConsoleState {
 
     /// The same for a command that names its object, and so works in every place.
     func refusal(ofAnyPlace action: Action) -> String? {
+        let action = action.standIn(self) ?? action
         if action.isDangerous, let refusal = gate.refusal(at: now) { return refusal }
         if action.isDangerous, past.shownTime != nil {
             return "old data is shown; press \(keyName(of: .pause)) for live data"

@@ -26,6 +26,8 @@ public enum ConsoleEvent: Sendable {
     case performed(Mutation, Result<MutationResult, EndpointError>)
     /// The progress of the running move.
     case moving(MoveTally)
+    /// News of the tail, or of the stream that is read.
+    case read(ReadNews)
     /// Moves of earlier consoles were killed before they ended.
     case interrupted([ActionRecord])
     /// An action that does not change the broker has succeeded.

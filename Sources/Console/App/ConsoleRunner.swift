@@ -70,6 +70,7 @@ struct Session {
     /// Opens the other brokers.
     let directory: BrokerDirectory
     let brokersByURL: OtherBroker.Reader?
+    let readings: Readings
     /// Polls all contexts while the board is open.
     var board: Task<Void, Never>?
     /// The broker that has answered last after ``Effect/openContext(_:_:)``.
@@ -114,6 +115,7 @@ struct Session {
             let task = perform(mutation, shownAs: state.monitor.endpoint)
             if mutation.isStoppable { move = task }
         case .stopMove: move?.cancel()
+        case .read(let command): readings.follow(command, at: client.endpoint)
         case .copy(let text):
             update(
                 &state,
@@ -162,6 +164,7 @@ struct Session {
         let (endpoint, mailbox, log) = (client.endpoint, mailbox, actionLog)
         let context = Mutation.Context(
             endpoint: endpoint, monitor: client, probe: broker.probe, mover: broker.mover, otherBrokers: otherBrokers,
+ readings: readings,
             report: { mailbox.post(.moving($0)) })
         guard endpoint.address == address else {
             let reason = "the console has switched to another endpoint"
@@ -200,6 +203,7 @@ struct Session {
             }
         }
         move?.cancel()
+        readings.close()
         board?.cancel()
         state.problems = nil
     }

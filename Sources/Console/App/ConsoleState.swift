@@ -53,6 +53,10 @@ public struct ConsoleState: Sendable {
     var bulkRun: BulkRun?
     /// The running move of messages.
     var moving: MoveUnderWay?
+    /// The tail or the stream that the Messages panel shows.
+    var reading: Reading?
+    /// The first offset of the stream that was opened last.
+    var firstOffset: FirstOffset?
     /// The changes of this console that can be undone, the last one at the end.
     var undoable: [Undo] = []
     /// Messages that were read and wait until no dialog is open.

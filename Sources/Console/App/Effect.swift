@@ -25,6 +25,8 @@ public enum Effect: Hashable, Sendable {
     case perform(Mutation)
     /// End the running move cleanly; it answers with ``ConsoleEvent/performed(_:_:)``.
     case stopMove
+    /// Control the tail, or the reading of a stream; answer with ``ConsoleEvent/read(_:)``.
+    case read(ReadCommand)
     /// Copy this text to the terminal's clipboard; answer with ``ConsoleEvent/done(_:)`` or
     /// ``ConsoleEvent/trouble(_:)``.
     case copy(String)
@@ -59,7 +61,7 @@ extension PollingClient {
         case .pause(let isPaused): pause(isPaused)
         case .setInterval(let interval): setInterval(interval)
         case .openContext, .showContext, .pollContexts, .notify: break
-        case .reread, .perform, .stopMove, .copy, .export, .redraw, .suspend, .quit: break
+        case .reread, .perform, .stopMove, .read, .copy, .export, .redraw, .suspend, .quit: break
         }
     }
 }

@@ -12,7 +12,7 @@ extension ConsoleState {
             receipt = .note("\(action.label): \(reason)")
             return []
         }
-        return panel.perform(&self, action) ?? action.run(&self)
+        return panel.perform(&self, action) ?? (action.standIn(self) ?? action).run(&self)
     }
 
     /// The selected or open object if it is of a kind, such as `ObjectRef.exchange`.

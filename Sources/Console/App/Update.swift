@@ -31,6 +31,7 @@ extension ConsoleState {
         case .glance(let context, let result): take(result, of: context)
         case .performed(let mutation, let result): effects += performed(mutation, result)
         case .moving(let tally): moving?.tally = tally
+        case .read(let news): take(news)
         case .interrupted(let moves): receipt = .interrupted(moves)
         case .trouble(let text): receipt = Receipt(outcome: .failed, text: text)
         case .done(let text): receipt = .note(text)

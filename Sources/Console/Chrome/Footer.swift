@@ -20,7 +20,7 @@ struct Footer {
             let actions = state.place.actions.filter { !state.settings.keys.keys(of: $0).isEmpty }
             func item(_ action: Action) -> Item { Item(key: state.keyName(of: action), label: action.label) }
             right = actions.filter { $0.footerRank == 0 }.map(item)
-            if state.place.isDetail { right = [item(.back)] + right }
+            if state.place.isDetail || state.panel == .messages { right = [item(.back)] + right }
             left = actions.filter { ($0.footerRank ?? 0) > 0 && $0 != .show(state.panel) }
                 .filter { state.refusal(of: $0) == nil }
                 .sorted { ($0.footerRank ?? 0) < ($1.footerRank ?? 0) }.map(item)

@@ -76,7 +76,9 @@ extension MessageMoving {
 }
 
 extension Need {
-    static let runningMove: Need = Need { $0.moving == nil ? "no messages are being moved" : nil }
+    static let runningMove: Need = Need {
+        $0.moving == nil && $0.reading?.isActive != true ? "no messages are being moved or read" : nil
+    }
 
     static let noRunningMove = Need { state in
         state.moving.map {

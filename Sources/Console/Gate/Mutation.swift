@@ -72,6 +72,8 @@ public struct Mutation: Sendable {
         var mover: (any MessageMoving)?
         /// Reads the definitions of another broker; nil if this console cannot reach one.
         var otherBrokers: OtherBroker.Reader?
+        /// Runs a tail.
+        var readings: Readings?
         /// Receives the progress of a move.
         var report: @Sendable (MoveTally) -> Void = { _ in }
 

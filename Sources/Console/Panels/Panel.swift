@@ -9,8 +9,8 @@ public final class Panel: Sendable {
     /// Every panel, in the order of the tabs. To add one, write its folder and name it here.
     public static let all: [Panel] = [
         .overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .policies, .consumers,
-        .contexts, .users, .permissions, .vhosts, .parameters, .definitions,
-        .shovels, .federationLinks, .featureFlags, .deprecatedFeatures,
+        .users, .permissions, .vhosts, .parameters, .definitions, .contexts, .streams, .messages, .shovels,
+        .federationLinks, .featureFlags, .deprecatedFeatures,
     ]
 
     /// Its name in commands, key files and snapshots.

@@ -8,7 +8,8 @@ extension Panel {
         "exchanges", tab: "Exch", key: "3", summary: "every exchange", resources: [.list(.exchanges)],
         hides: .otherVhosts,
         listing: exchangeListing, detail: exchangeDetail, request: exchangeRequest, charts: exchangeCharts,
-        actions: [.tree, .deleteExchange, .bind, .publish], listActions: [.declareExchange], detailActions: [.unbind])
+        actions: [.tree, .tail, .deleteExchange, .bind, .publish],
+        listActions: [.declareExchange], detailActions: [.unbind])
 }
 
 extension PolledList<Page<ExchangeInfo>> {

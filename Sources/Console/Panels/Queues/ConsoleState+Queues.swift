@@ -32,7 +32,7 @@ extension ConsoleState {
     /// Requests the selected queue by itself once the selection rests: only that answer has its consumers.
     mutating func requestSelectedQueue() -> [Effect] {
         // The overview names the client that blocks the first stuck queue.
-        let wanted = panel == .overview ? queues.rows.first(where: \.isUrgent)?.ref.id : targetQueue
+        let wanted = panel == .overview ? queues.rows.first(where: \.isUrgent)?.ref.id : targetQueue ?? targetStream
         let isResting = wanted == nil || list.opened != nil || now - selectedAt >= Self.restTime
         guard wanted != requestedQueue, isResting else { return [] }
         requestedQueue = wanted

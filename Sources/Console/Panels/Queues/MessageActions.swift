@@ -8,7 +8,8 @@ extension Action {
         name: "get", defaultKeys: ["m"], label: "get",
         description: "read messages, then requeue or remove them",
         group: .change, isDangerous: true, needsSelection: true,
-        needs: readable(unlessStream: "only consumers can read a stream"), footerRank: 7, naming: .target,
+        needs: readable, footerRank: 7, naming: .target,
+        standIn: { $0.knownQueue?.isStream == true ? .readStream : nil },
         run: { state in
             let warning = RequeueEffect(state.knownQueue, state.monitor.capabilities).warning
             return state.act(on: state.targetQueue) { $0.open(.getMessages(from: $1, warning: warning, at: $0.now)) }
@@ -18,16 +19,14 @@ extension Action {
         name: "move", defaultKeys: ["M"], label: "move",
         description: "move or copy messages: to a queue, an exchange, their origin",
         group: .change, isDangerous: true, needsSelection: true,
-        needs: readable(unlessStream: "messages cannot be taken out of a stream") + [.noRunningMove], footerRank: 8,
-        naming: .target,
+        needs: readable + [QueueCheck.noStream("messages cannot be taken out of a stream").need, .noRunningMove],
+        footerRank: 8, naming: .target,
         run: { state in
             let requeue = RequeueEffect(state.knownQueue, state.monitor.capabilities)
             return state.act(on: state.targetQueue) { $0.open(.move(from: $1, requeue, at: $0.now)) }
         })
 
-    private static func readable(unlessStream reason: String) -> [Need] {
-        [QueueCheck.notExclusive, .reachable, .noStream(reason)].map(\.need)
-    }
+    private static let readable = [QueueCheck.notExclusive, .reachable].map(\.need)
 }
 
 extension Mutation {

@@ -87,7 +87,7 @@ struct MessagesView: Sendable {
     }
 
     /// Wraps a line at a width and keeps all its spaces, so that the body is shown as it was sent.
-    private static func hardWrap(_ line: Substring, _ width: Int) -> [String] {
+    static func hardWrap(_ line: Substring, _ width: Int) -> [String] {
         var lines: [String] = []
         var current = ""
         var columns = 0

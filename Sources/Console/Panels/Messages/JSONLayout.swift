@@ -1,0 +1,96 @@
+/// Indents JSON. It changes only the space between the tokens, so numbers, escapes and the order of keys stay as they
+/// were sent; a decoder would round `0.10000000000000000001` and drop a repeated key.
+struct JSONLayout {
+    /// What may come next (RFC 8259).
+    private enum Expected { case value, key, colon, commaOrEnd }
+
+    /// Deeper levels get no more indentation, so the lines cannot grow faster than the body.
+    private static let deepestIndent = 12
+
+    private var rest: ArraySlice<UInt8>
+    /// The closing brackets of the open objects and arrays.
+    private var open: [Unicode.Scalar] = []
+    private var expected = Expected.value
+    private var lines: [String] = []
+    private var line = ""
+
+    /// The lines of an object or an array; nil if the text is none. `isCut`: the text may end anywhere.
+    static func lines(_ text: String, isCut: Bool) -> [String]? {
+        var layout = JSONLayout(rest: Array(text.utf8)[...])
+        guard let first = layout.peek(), first == "{" || first == "[" else { return nil }
+        while let next = layout.peek() {
+            guard layout.take(next) || (isCut && layout.rest.isEmpty) else { return nil }
+        }
+        return layout.open.isEmpty || isCut ? layout.lines + [layout.line] : nil
+    }
+
+    /// Skips white space, and returns the first byte of the next token.
+    private mutating func peek() -> Unicode.Scalar? {
+        rest = rest.drop { $0 == 32 || $0 == 10 || $0 == 13 || $0 == 9 }
+        return rest.first.map { Unicode.Scalar($0) }
+    }
+
+    /// Takes one token. Returns whether it may stand here.
+    private mutating func take(_ next: Unicode.Scalar) -> Bool {
+        switch (next, expected) {
+        case ("{", .value), ("[", .value): begin(closedBy: next == "{" ? "}" : "]")
+        case (_, .commaOrEnd) where next == open.last:
+            open.removeLast()
+            breakLine()
+            copy(1)
+        case (",", .commaOrEnd) where !open.isEmpty:
+            copy(1)
+            breakLine()
+            expected = open.last == "}" ? .key : .value
+        case (":", .colon):
+            copy(1)
+            line += " "
+            expected = .value
+        case ("\"", .key), ("\"", .value):
+            expected = expected == .key ? .colon : .commaOrEnd
+            return takeString()
+        case (_, .value):
+            expected = .commaOrEnd
+            return takeLiteral()
+        default: return false
+        }
+        return true
+    }
+
+    private mutating func begin(closedBy end: Unicode.Scalar) {
+        copy(1)
+        if peek() == end {
+            copy(1)
+            expected = .commaOrEnd
+        } else {
+            open.append(end)
+            breakLine()
+            expected = end == "}" ? .key : .value
+        }
+    }
+
+    private mutating func takeString() -> Bool {
+        var end = rest.startIndex + 1
+        while end < rest.endIndex, rest[end] != 34 { end += rest[end] == 92 ? 2 : 1 }
+        let isClosed = end < rest.endIndex
+        copy(end + 1 - rest.startIndex)
+        return isClosed
+    }
+
+    private mutating func takeLiteral() -> Bool {
+        let token = String(decoding: rest.prefix { $0 > 32 && $0 != 44 && $0 != 93 && $0 != 125 }, as: UTF8.self)
+        copy(token.utf8.count)
+        let isNumber = token.utf8.allSatisfy("0123456789+-.eE".utf8.contains) && Double(token) != nil
+        return isNumber || ["true", "false", "null"].contains(token)
+    }
+
+    private mutating func copy(_ count: Int) {
+        line += String(decoding: rest.prefix(count), as: UTF8.self)
+        rest = rest.dropFirst(count)
+    }
+
+    private mutating func breakLine() {
+        lines.append(line)
+        line = String(repeating: "  ", count: min(open.count, Self.deepestIndent))
+    }
+}

@@ -1,0 +1,141 @@
+import Management
+import Monitor
+import Terminal
+
+extension Panel {
+    /// The messages of the tail or of the stream that is read.
+    public static let messages = Panel(
+        "messages", tab: "Messages", summary: "the live tail of an exchange, or a stream's messages",
+        isPerVhost: false, draw: MessagesPanelView.draw,
+        actions: [.filterMessages, .bodyFormat, .previousMessage, .nextMessage, .changeReading, .readAgain],
+        target: messageTarget, noTarget: "no message has arrived", perform: { $0.performOnMessages($1) },
+        afterEvent: { $0.settleReading() })
+}
+
+/// The exchange or the stream, once a message is selected.
+private func messageTarget(_ state: ConsoleState) -> ObjectRef? {
+    state.reading.flatMap { $0.log.selected == nil ? nil : ObjectRef(.messages, $0.order.target) }
+}
+
+extension Action {
+    /// The Exchanges panel offers it.
+    static let tail = Action(
+        name: "tail", defaultKeys: ["m"], label: "tail",
+        description: "watch copies of the messages that pass the exchange",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.tailable], footerRank: 3, naming: .target,
+        run: { state in
+            state.act(on: state.targetExchange) { $0.open(.tail(TailOrder(exchange: $1), at: $0.now)) }
+        })
+
+    static let filterMessages = Action(
+        name: "filter-messages", defaultKeys: ["/"], label: "filter",
+        description: "show only messages with a text, a key or a header",
+        group: .list, needs: [.reading], footerRank: 2,
+        run: { state in state.open(.filterMessages(state.reading?.log.filter ?? MessageFilter(), at: state.now)) })
+
+    static let bodyFormat = Action(
+        name: "body-format", defaultKeys: ["d", .tab], label: "JSON/text/hex",
+        description: "decode the body in the next way: JSON, text, hex",
+        group: .list, needsSelection: true, needs: [.shownMessage], footerRank: 1,
+        run: { state in
+            guard let page = state.reading?.page, let place = page.formats.firstIndex(of: page.format) else {
+                return []
+            }
+            state.reading?.format = page.formats[(place + 1) % page.formats.count]
+            return []
+        })
+
+    static let previousMessage = Action(
+        name: "previous-message", defaultKeys: [.left, "h"], label: "previous",
+        description: "open the message before this one",
+        group: .move, needs: [.openMessage], footerRank: 1,
+        run: { $0.turnMessage(-1) })
+
+    static let nextMessage = Action(
+        name: "next-message", defaultKeys: [.right, "l"], label: "next",
+        description: "open the message after this one",
+        group: .move, needs: [.openMessage], footerRank: 1,
+        run: { $0.turnMessage(1) })
+
+    static let changeReading = Action(
+        name: "change-reading", defaultKeys: ["c"], label: "change",
+        description: "tail with another key or limit, or read from another offset",
+        group: .list, needs: [.reading, .gateForTail], footerRank: 3,
+        run: { state in
+            switch state.reading?.order {
+            case .tail(let order): state.open(.tail(order, at: state.now))
+            case .stream(let id, _): state.open(.read(id, utcOffset: state.settings.utcOffset, at: state.now))
+            case nil: []
+            }
+        })
+
+    static let readAgain = Action(
+        name: "read-again", defaultKeys: ["r"], label: "restart",
+        description: "start the tail again, or read on in the stream",
+        group: .list, needs: [.reading, .endedReading, .gateForTail], footerRank: 3,
+        run: { $0.readAgain() })
+}
+
+extension ConsoleState {
+    fileprivate mutating func turnMessage(_ step: Int) -> [Effect] {
+        reading?.log.move(by: step)
+        reading?.openAt = 0
+        return []
+    }
+}
+
+extension Need {
+    fileprivate static let reading = Need { $0.reading == nil ? "nothing is tailed or read" : nil }
+    fileprivate static let endedReading = Need { $0.reading?.isActive == true ? "it is still running" : nil }
+    fileprivate static let openMessage = Need { $0.isMessageOpen ? nil : "no message is open" }
+
+    fileprivate static let shownMessage = Need { state in
+        MessagesLayout(state.size).preview == nil ? openMessage.refusal(state) : nil
+    }
+
+    /// A tail declares a queue and bindings; reading a stream changes nothing.
+    fileprivate static let gateForTail = Need { $0.reading?.isTail == true ? $0.gate.refusal(at: $0.now) : nil }
+
+    fileprivate static let tailable = Need { state in
+        guard let id = state.targetExchange else { return state.list.opened == nil ? nil : "open one exchange first" }
+        let listed = state.monitor.exchanges.value?.items.first { $0.id == id }
+        return TailPlan.refusal(of: listed ?? ExchangeInfo(vhost: id.vhost, name: id.name))
+    }
+}
+
+extension Mutation {
+    /// Begins a tail. The change ends when the queue is bound; the tail goes on.
+    static func tail(_ order: TailOrder, _ ticket: Ticket) -> Mutation {
+        Mutation(
+            words: Words(verb: "tail", inProgress: "Tailing", noun: "exchange", title: order.exchange.name),
+            target: order.exchange,
+            logged: [
+                "key": .string(order.key), "unroutable": .bool(order.takesUnroutable), "rate": .integer(order.rate),
+            ],
+            request: ticket,
+            readBlastRadius: { endpoint throws(EndpointError) in
+                _ = try await TailPlan.read(order, at: endpoint)
+                return BlastRadius { _ in
+                    [
+                        "While the tail runs, the messages that it matches count as routed, even if no queue gets them.",
+                        "Mandatory publishers do not get them back, and take them for delivered.",
+                        "Dead letters that a quorum queue keeps until they have a route here are lost.",
+                    ]
+                }
+            },
+            willStart: { $0.showReading(.tail(order), ticket) },
+            perform: { context throws(EndpointError) in
+                guard let readings = context.readings else {
+                    throw .notBegun("the tail", reason: "no AMQP address is known")
+                }
+                try await readings.begin(.tail(order), ticket, at: context.endpoint)
+                return .accepted
+            },
+            didEnd: { state, result in
+                guard case .failure(let error) = result, state.reading?.ticket == ticket else { return }
+                state.reading?.phase = .failed(error.message)
+                // The panel shows the reason.
+                if state.panel == .messages { state.receipt = nil }
+            })
+    }
+}

@@ -1,0 +1,123 @@
+import AMQP
+import AMQPClient
+import Management
+import Monitor
+import Moving
+import Synchronization
+import Terminal
+import TestSupport
+import Testing
+
+@testable import Console
+
+/// Tails an exchange and reads a stream by keys, while another client checks that nothing changes for it.
+@Suite("the live tail on RabbitMQ", .ownThread, .serialized)
+struct TailTests {
+    /// A mandatory publisher with confirms.
+    private final class Publisher: Sendable {
+        let channel: ClientChannel
+        let answers = Mutex((sent: UInt64(0), confirmed: Set<UInt64>(), nacks: 0, returned: 0))
+
+        init(_ connection: ClientConnection) async throws {
+            channel = try await connection.openChannel()
+            channel.onLoop { [weak self] channel in
+                channel.onReturn = { [weak self] _ in self?.answers.withLock { $0.returned += 1 } }
+                channel.onConfirm = { [weak self] tag, isMultiple, isAck in
+                    self?.answers.withLock {
+                        $0.confirmed.formUnion((isMultiple ? 1 : tag)...tag)
+                        if !isAck { $0.nacks += 1 }
+                    }
+                }
+            }
+            try await channel.call(ConfirmSelect())
+        }
+
+        func publish(_ bodies: [String], to exchange: String, key: String) async throws {
+            let template = PublishTemplate(exchange: exchange, routingKey: key, mandatory: true)
+            answers.withLock { $0.sent += UInt64(bodies.count) }
+            channel.onLoop { channel in
+                for body in bodies { Array(body.utf8).withUnsafeBytes { channel.publish(template, body: $0) } }
+            }
+            try await eventually("the confirms") { answers.withLock { $0.confirmed.count == $0.sent ? true : nil } }
+        }
+
+        func ready(_ queue: String) async throws -> UInt32? {
+            let found = try await channel.call(QueueDeclare(queue: queue, passive: true))
+            return if case .queueDeclareOK(let queue) = found { queue.messageCount } else { nil }
+        }
+    }
+
+    @Test(
+        "a tail takes nothing, nacks nothing and dead-letters nothing under a hostile policy; a stream is read whole",
+        arguments: RabbitMQRelease.available(.v4_3))
+    func nothingIsTaken(release: RabbitMQRelease) async throws {
+        let broker = try await TestBroker.rabbitMQ(release)
+        let uri = try AMQPURI(broker.uri)
+        let desk = try Desk(
+            try #require(broker.managementURL), mover: MessageMover { () throws(EndpointError) in [uri] })
+        let connection = try await ClientConnection.open(uri)
+        let publisher = try await Publisher(connection)
+        try await tail(desk, publisher)
+        try await readStream(desk, publisher)
+        await connection.close()
+        await desk.close()
+        broker.kill()
+    }
+
+    private func tail(_ desk: Desk, _ publisher: Publisher) async throws {
+        let (channel, endpoint) = (publisher.channel, desk.client.endpoint)
+        try await channel.call(all: ["real", "dead"].map { QueueDeclare(queue: $0, durable: true) })
+        try await channel.call(QueueBind(queue: "real", exchange: "amq.topic", routingKey: "order.*"))
+        try await channel.call(QueueBind(queue: "dead", exchange: "amq.fanout"))
+        let hostile: [String: JSONValue] = ["overflow": "reject-publish", "dead-letter-exchange": "amq.fanout"]
+        try await endpoint.setPolicy(
+            PolicyInfo(vhost: "/", name: "all", pattern: ".*", appliesTo: "queues", definition: hostile))
+        await desk.run("tail amq.topic")
+        await desk.press("*.eu".map(Key.character))
+        try await desk.answer { _ in .enter }
+        try await desk.wait(for: "the tail") { $0.reading?.phase == .running }
+
+        try await publisher.publish(["unroutable"], to: "amq.topic", key: "refund.eu")
+        try await publisher.publish(["other key"], to: "amq.topic", key: "order.us")
+        let large = String(repeating: "x", count: 1 << 20)
+        try await publisher.publish([large] + (1..<1_000).map { "\($0)" }, to: "amq.topic", key: "order.eu")
+        try await desk.wait(for: "every copy to be shown or counted as skipped") {
+            ($0.reading?.log.received ?? 0) + ($0.reading?.tail?.skipped ?? 0) == 1_000
+        }
+        let rows = try #require(desk.state.reading).log.rows.map(\.message)
+        #expect(rows.count < 500 && rows.allSatisfy { $0.routingKey == "order.eu" } && rows.last?.text == "999")
+        #expect(rows[0].size == 1 << 20 && rows[0].body.count == ReadMessage.keptBytes)
+        #expect(zip(rows, rows.dropFirst(50)).allSatisfy { $1.receivedAt - $0.receivedAt >= 999 })
+        #expect(try await [publisher.ready("real"), publisher.ready("dead")] == [1_001, 0])
+        #expect(publisher.answers.withLock { $0.returned == 1 && $0.nacks == 0 })
+
+        try await channel.call(QueueUnbind(queue: "real", exchange: "amq.topic", routingKey: "order.*"))
+        try await desk.wait(for: "the tail to unbind too") { $0.reading?.tail?.plan.bindings.isEmpty == true }
+        try await publisher.publish(["unroutable now"], to: "amq.topic", key: "order.eu")
+        #expect(publisher.answers.withLock { $0.returned } == 2)
+        await desk.press([.escape])
+        try await eventually("the end of the temporary queue") {
+            try await endpoint.everyQueue(vhost: "/").map(\.name).sorted() == ["dead", "real"] ? true : nil
+        }
+    }
+
+    private func readStream(_ desk: Desk, _ publisher: Publisher) async throws {
+        try await publisher.channel.call(
+            QueueDeclare(queue: "events", durable: true, arguments: ["x-queue-type": .string("stream")]))
+        try await publisher.publish((0..<1_200).map { "\($0)" }, to: "", key: "events")
+        await desk.run("read events")
+        await desk.press(["1", "7"])
+        try await desk.answer { _ in .enter }
+        try await desk.press(.pageDown, until: "the last offset") { $0.reading?.offsets?.latest == 1_199 }
+        let rows = try #require(desk.state.reading).log.rows.map(\.message)
+        #expect(rows.map(\.offset) == Array(17..<1_200) && rows.allSatisfy { $0.text == $0.offset.map { "\($0)" } })
+
+        // Reading a classic queue in this way would delete its messages.
+        await desk.run("read real")
+        try await desk.answer { _ in .enter }
+        try await desk.wait(for: "the refusal") {
+            $0.reading?.phase == .failed("reading did not begin: real is not a stream")
+        }
+        #expect(try await publisher.ready("real") == 1_001)
+    }
+}
