@@ -24,9 +24,10 @@ final class ExchangeTail: MessageSource {
 
     static func begin(
         _ order: TailOrder, _ plan: TailPlan, into inbox: Inbox, at endpoint: any Inspecting
-    ) async throws(ClientError) -> ExchangeTail {
+    ) async throws -> ExchangeTail {
         let tail = ExchangeTail(order, inbox)
         try await inbox.channel.call(QueueDeclare(queue: tail.queue, exclusive: true, arguments: tail.arguments))
+        _ = try await tail.inspectQueue(at: endpoint)
         try await inbox.consume(tail.queue, prefetch: UInt16(clamping: order.rate), isStream: false)
         try await tail.bind(plan)
         tail.watching.withLock { $0 = Task { await tail.watch(endpoint) } }
@@ -87,21 +88,33 @@ final class ExchangeTail: MessageSource {
                 var published: Int?
                 if look.isMultiple(of: Self.looksPerReading) {
                     try await bind(try await TailPlan.read(order, at: endpoint))
-                    published = try await self.published(at: endpoint)
+                    published = try await inspectQueue(at: endpoint)
                 }
                 let waiting = try await measureQueue()
                 if let published { left = max(0, published) - waiting }
             }
+        } catch EndpointError.notBegun(_, let reason) {
+            inbox.fail(reason)
         } catch let error as EndpointError {
-            inbox.fail("its bindings could not be renewed: \(error.message)")
+            inbox.fail("the tail cannot check its bindings: \(error.message)")
         } catch {
             inbox.fail("\(error)")
         }
     }
 
-    /// How many messages the broker has put into the queue; nil while it has no statistics.
-    private func published(at endpoint: any Inspecting) async throws(EndpointError) -> Int? {
-        try await endpoint.queue(vhost: order.exchange.vhost, name: queue).messageStats?.publish?.value
+    /// Returns how many messages the broker has put into the queue; nil while it has no statistics. Throws if a policy
+    /// makes the queue reject publishes: on LavinMQ (2.9.1) a policy's `overflow` overrides the queue's argument.
+    private func inspectQueue(at endpoint: any Inspecting) async throws(EndpointError) -> Int? {
+        let found = try await endpoint.queue(vhost: order.exchange.vhost, name: queue)
+        if found.effectivePolicyDefinition?["overflow"] == "reject-publish",
+            try await endpoint.capabilities().product == .lavinMQ
+        {
+            throw .notBegun(
+                "the tail",
+                reason: "the policy \(found.policy ?? found.operatorPolicy ?? "") would make its queue reject the "
+                    + "publishers' messages; exclude \(TailOrder.queuePrefix)* from that policy")
+        }
+        return found.messageStats?.publish?.value
     }
 
     private func measureQueue() async throws(ClientError) -> Int {

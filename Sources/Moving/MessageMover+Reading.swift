@@ -11,7 +11,7 @@ extension MessageMover: MessageReading {
         switch order {
         case .tail(let order):
             let plan = try await TailPlan.read(order, at: endpoint)
-            return try await connect("the tail", in: order.exchange.vhost) { inbox throws(ClientError) in
+            return try await connect("the tail", in: order.exchange.vhost) { inbox in
                 try await ExchangeTail.begin(order, plan, into: inbox, at: endpoint)
             }
         case .stream(let id, let start):
@@ -19,7 +19,7 @@ extension MessageMover: MessageReading {
             guard try await endpoint.queue(vhost: id.vhost, name: id.name).type == "stream" else {
                 throw .notBegun("reading", reason: "\(id.name) is not a stream")
             }
-            return try await connect("reading the stream", in: id.vhost) { inbox throws(ClientError) in
+            return try await connect("reading the stream", in: id.vhost) { inbox in
                 try await StreamSource.begin(id.name, from: start, into: inbox)
             }
         }
@@ -27,19 +27,22 @@ extension MessageMover: MessageReading {
 
     /// Opens a connection for a source, and closes it again if the source does not begin.
     private func connect(
-        _ what: String, in vhost: String, _ begin: (Inbox) async throws(ClientError) -> any MessageSource
+        _ what: String, in vhost: String, _ begin: (Inbox) async throws -> any MessageSource
     ) async throws(EndpointError) -> any MessageSource {
         var failure = EndpointError.notBegun(what, reason: "no AMQP address is known")
         for var uri in try await addresses() {
             uri.virtualHost = vhost
             var connection: ClientConnection?
-            do throws(ClientError) {
+            do {
                 let opened = try await ClientConnection.open(uri)
                 connection = opened
                 return try await begin(Inbox(opened, try await opened.openChannel()))
             } catch {
                 await connection?.close()
-                if case .refused(let code, let text) = error { throw .refused(what, reason: "\(code) \(text)") }
+                if let error = error as? EndpointError { throw error }
+                if case ClientError.refused(let code, let text) = error {
+                    throw .refused(what, reason: "\(code) \(text)")
+                }
                 failure = .notBegun(what, reason: "\(error); --amqp names another address")
             }
         }

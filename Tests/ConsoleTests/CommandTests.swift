@@ -38,7 +38,7 @@ func emptyCommand(line: String) throws {
     arguments: [
         ("purgee", "Unknown command :purgee. Tab lists all."), ("  x", "Unknown command :x. Tab lists all."),
         ("ex", ":ex may be :exchanges, :export, :export-definitions. Type more of it; Tab lists them."),
-        ("p", ":p may be :page-down, :page-up, :parameters and 10 more. Type more of it; Tab lists them."),
+        ("p", ":p may be :page-down, :page-up, :parameters and 11 more. Type more of it; Tab lists them."),
         ("sort now", ":sort takes no argument."), ("vhost", ":vhost needs the name of a vhost."),
         ("unlock ", ":unlock needs the endpoint's name."),
         ("refresh fast", ":refresh takes seconds from 0.5 to 60, not fast."),

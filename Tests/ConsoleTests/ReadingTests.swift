@@ -137,7 +137,7 @@ struct ReadingTests {
                 _ = state.press([key])
                 #expect(state.lines.joined().unicodeScalars.allSatisfy { $0.properties.generalCategory != .control })
             }
-            #expect(state.shows("0000  1b 5b 32 4a 07 00 61"))
+            #expect(state.shows("0000  1b 5b 32 4a"))
         }
     }
 

@@ -119,7 +119,7 @@ extension ConsoleState {
     /// The line that other panels show while a reading goes on; nil if there is none.
     var readingLine: String? {
         guard let reading, reading.isActive, panel != .messages else { return nil }
-        return "\(reading.title): \(Figures.exact(reading.log.received)) received  :messages shows it  "
-            + "\(keyName(of: .stopMove)) stops it"
+        return "\(reading.isTail ? "tail of" : "stream") \(reading.order.target.name): "
+            + "\(Figures.exact(reading.log.received)) received  :messages shows it  \(keyName(of: .stopMove)) stops it"
     }
 }
