@@ -53,12 +53,16 @@ struct TailTests {
     func nothingIsTaken(release: RabbitMQRelease) async throws {
         let broker = try await TestBroker.rabbitMQ(release)
         let uri = try AMQPURI(broker.uri)
-        let desk = try Desk(
-            try #require(broker.managementURL), mover: MessageMover { () throws(EndpointError) in [uri] })
+        let mover = MessageMover { () throws(EndpointError) in [uri] }
+        let desk = try Desk(try #require(broker.managementURL), mover: mover)
         let connection = try await ClientConnection.open(uri)
         let publisher = try await Publisher(connection)
         try await tail(desk, publisher)
         try await readStream(desk, publisher)
+        // Reading a classic queue as a stream would delete its messages.
+        await #expect(throws: EndpointError.notBegun("reading", reason: "real is not a stream")) {
+            try await mover.begin(.stream(QueueID(vhost: "/", name: "real"), from: .first), at: desk.client.endpoint)
+        }
         await connection.close()
         await desk.close()
         broker.kill()
@@ -111,13 +115,5 @@ struct TailTests {
         try await desk.press(.pageDown, until: "the last offset") { $0.reading?.offsets?.latest == 1_199 }
         let rows = try #require(desk.state.reading).log.rows.map(\.message)
         #expect(rows.map(\.offset) == Array(17..<1_200) && rows.allSatisfy { $0.text == $0.offset.map { "\($0)" } })
-
-        // Reading a classic queue in this way would delete its messages.
-        await desk.run("read real")
-        try await desk.answer { _ in .enter }
-        try await desk.wait(for: "the refusal") {
-            $0.reading?.phase == .failed("reading did not begin: real is not a stream")
-        }
-        #expect(try await publisher.ready("real") == 1_001)
     }
 }
