@@ -38,6 +38,10 @@ public struct EndpointCapabilities: Hashable, Sendable {
     /// Whether a queue list without statistics can be asked for
     /// (`disable_stats` and `enable_queue_totals`, RabbitMQ 3.10 and later).
     public var listsWithoutStatistics: Bool
+    /// How many queues it had when it was asked, if it can count them all at once (``QueueCounting``); else `nil`.
+    public var countableQueues: Int?
+    /// Whether it keeps samples of its figures (``HistoryKeeping``).
+    public var keepsHistory = false
     /// Whether `nodes` lists the whole cluster; LavinMQ names the answering node only.
     public var listsAllNodes: Bool
     /// Whether a purge reports how many messages it removed.

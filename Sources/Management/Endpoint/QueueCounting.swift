@@ -1,0 +1,84 @@
+/// An endpoint that gives the message counts of all queues at once, for less than a sorted page of them costs.
+public protocol QueueCounting: Sendable {
+    /// The counts of the queues of a vhost, or of all that the user may see. Nil if this broker has no cheaper way
+    /// than ``Inspecting/queues(_:)``. A node that does not answer is no error: see ``QueueCensus/missing``.
+    func census(vhost: String?) async throws(EndpointError) -> QueueCensus?
+}
+
+/// The message counts of all queues at one moment, in no order.
+public struct QueueCensus: Hashable, Sendable {
+    /// The counts of one queue. It is a sixth of a ``QueueInfo`` in size. `nil` means "not provided".
+    public struct Entry: Hashable, Sendable {
+        /// The queue.
+        public var id: QueueID
+        /// "classic", "quorum", "stream" or a plugin's type.
+        public var type: String?
+        /// The node that stores or leads the queue.
+        public var node: String?
+        /// Messages waiting for a consumer, 0 to ``QueueCensus/largestCount``.
+        public var ready: Int?
+        /// Messages delivered and not yet acknowledged, in the same range.
+        public var unacknowledged: Int?
+        /// Consumers attached, in the same range.
+        public var consumers: Int?
+
+        /// A queue with the figures that are known.
+        public init(
+            _ id: QueueID, type: String? = nil, node: String? = nil, ready: Int? = nil, unacknowledged: Int? = nil,
+            consumers: Int? = nil
+        ) {
+            self.id = id
+            self.type = type
+            self.node = node
+            self.ready = ready
+            self.unacknowledged = unacknowledged
+            self.consumers = consumers
+        }
+    }
+
+    /// Where the counts come from.
+    public enum Source: Hashable, Sendable {
+        /// The Prometheus endpoints of these nodes. Their counts are newer than those of the management API.
+        case prometheus(nodes: [String])
+        /// The management API, with the reason why Prometheus is not used.
+        case management(reason: String)
+    }
+
+    /// A node that gives no metrics. Its queues have the counts of the management API.
+    public struct Missing: Hashable, Sendable {
+        /// The node's name; its address if the name is not known.
+        public var node: String
+        /// Why, for a person.
+        public var reason: String
+
+        /// A node with the reason.
+        public init(node: String, reason: String) {
+            self.node = node
+            self.reason = reason
+        }
+    }
+
+    /// The most queues in a census.
+    public static let largestSize = 1_000_000
+    /// A larger count is taken as not provided, so that the sum over all queues cannot overflow.
+    public static let largestCount = 1 << 40
+    /// How often the queues of missing nodes are listed by the management API: their counts may be that much older.
+    public static let missingNodesInterval: Duration = .seconds(30)
+
+    /// Each queue once.
+    public var entries: [Entry]
+    /// Where the counts come from.
+    public var source: Source
+    /// The nodes that were asked in vain, by name.
+    public var missing: [Missing]
+    /// The time that the slowest successful answer took: a measure of the cost for the broker.
+    public var replyTime: Duration
+
+    /// A census.
+    public init(entries: [Entry], source: Source, missing: [Missing] = [], replyTime: Duration = .zero) {
+        self.entries = entries
+        self.source = source
+        self.missing = missing
+        self.replyTime = replyTime
+    }
+}
