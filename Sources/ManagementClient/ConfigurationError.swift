@@ -2,6 +2,8 @@
 public enum ConfigurationError: Error, Hashable, Sendable {
     /// The text is not an http or https URL with a host; the text itself may hold a password and is not repeated.
     case notAnAddress
+    /// The text is no http or https URL of a Prometheus endpoint, or it holds a user.
+    case notAMetricsAddress
     /// A user is named, but no password was found.
     case passwordMissing(user: String)
     /// A password would go over plain HTTP to another machine.
@@ -16,6 +18,8 @@ extension ConfigurationError: CustomStringConvertible {
         switch self {
         case .notAnAddress:
             "this is not a management address; give one such as http://localhost:15672 or https://mq.example"
+        case .notAMetricsAddress:
+            "this is not a metrics address; give one such as http://mq.example:15692, without a user, or only 'off'"
         case .passwordMissing(let user):
             "no password for user '\(user)'; set \(Credentials.passwordVariable)"
         case .insecure(let address):

@@ -28,6 +28,7 @@ final class HTTPConnection: ChannelInboundHandler {
     private var exchange: HTTPExchange?
     /// The reply, as far as it has arrived.
     private var reply: Transport.Reply?
+    private var bodyBytes = 0
     private var isSent = false
     private var isKeptAlive = false
 
@@ -89,6 +90,7 @@ final class HTTPConnection: ChannelInboundHandler {
     func send(_ exchange: HTTPExchange) {
         self.exchange = exchange
         reply = nil
+        bodyBytes = 0
         isSent = false
         channel.write(HTTPClientRequestPart.head(exchange.head), promise: nil)
         if let body = exchange.body { channel.write(HTTPClientRequestPart.body(.byteBuffer(body)), promise: nil) }
@@ -111,8 +113,13 @@ final class HTTPConnection: ChannelInboundHandler {
             isKeptAlive = head.isKeepAlive && head.status != .switchingProtocols
             limitBody(to: head.headers.first(name: "Content-Length").flatMap { Int($0) } ?? 0, of: exchange)
         case .body(let piece):
-            reply?.body.writeImmutableBuffer(piece)
-            limitBody(to: reply?.body.readableBytes ?? 0, of: exchange)
+            if let sink = exchange.sink, let status = reply?.status, status < 300 {
+                sink(piece)
+            } else {
+                reply?.body.writeImmutableBuffer(piece)
+            }
+            bodyBytes += piece.readableBytes
+            limitBody(to: bodyBytes, of: exchange)
         case .end:
             succeed()
         }

@@ -10,6 +10,8 @@ struct HTTPExchange: Sendable {
     let body: ByteBuffer?
     /// Most bytes of a successful reply's body.
     let largestReply: Int
+    /// See ``Transport/Request/sink``.
+    var sink: (@Sendable (ByteBuffer) -> Void)?
     let reply: EventLoopPromise<Transport.Reply>
 }
 

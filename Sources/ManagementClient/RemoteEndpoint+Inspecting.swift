@@ -1,4 +1,5 @@
 public import Management
+import Synchronization
 
 /// Lists and details of everything but queues.
 extension RemoteEndpoint {
@@ -56,11 +57,13 @@ extension RemoteEndpoint {
     public func vhosts() async throws(EndpointError) -> [VhostInfo] {
         let vhosts: [VhostInfo] = try await get("/api/vhosts", "the list of vhosts", tag: "management")
         let closed = try await closedVhosts(among: vhosts.map(\.name))
-        return vhosts.sorted { $0.name < $1.name }.map { vhost in
+        let list = vhosts.sorted { $0.name < $1.name }.map { vhost in
             var vhost = vhost
             vhost.isClosed = closed.contains(vhost.name)
             return vhost
         }
+        recent.withLock { $0.vhosts = (list, .now) }
+        return list
     }
 
     /// The vhosts that the user sees but has no permission in: with the tag "monitoring", RabbitMQ lists all vhosts.

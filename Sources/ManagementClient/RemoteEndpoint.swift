@@ -15,7 +15,9 @@ import Synchronization
 public final class RemoteEndpoint: Inspecting, Administering {
     /// Where it is, without userinfo.
     public let address: String
-    private let transport: Transport
+    let transport: Transport
+    let scraper: MetricsScraper
+    let recent = Mutex(Recent())
     private let known = Mutex<EndpointCapabilities?>(nil)
     let clients = ClientDirectory()
     /// The fields that the broker failed to sort queues by, and when.
@@ -27,18 +29,26 @@ public final class RemoteEndpoint: Inspecting, Administering {
     /// ``ConfigurationError/unreadable(file:)`` for a file of `tls`.
     public init(
         _ url: EndpointURL, credentials: Credentials, limits: RemoteLimits = RemoteLimits(),
+        metrics: MetricsAddresses = .listeners,
         allowInsecure: Bool = false, tls: ClientTLSFiles = ClientTLSFiles()
     ) throws(ConfigurationError) {
         guard url.isEncrypted || url.isLoopback || allowInsecure else { throw .insecure(address: url.address) }
         address = url.address
         transport = Transport(url, credentials: credentials, limits: limits, tls: try tls.configuration())
+        scraper = MetricsScraper(metrics, management: url, tls: try tls.configuration())
     }
 
     /// After a mistake on the command line, the endpoint is dropped without `shutdown`.
-    deinit { transport.abandon() }
+    deinit {
+        transport.abandon()
+        scraper.close()
+    }
 
     /// Ends all requests and closes the connections. The endpoint cannot be used afterwards.
-    public func shutdown() async { await transport.shutdown() }
+    public func shutdown() async {
+        scraper.close()
+        await transport.shutdown()
+    }
 
     /// What it is and what it can do: asked once, and again after the connection was lost (the broker may have been
     /// upgraded meanwhile).
@@ -82,7 +92,9 @@ public final class RemoteEndpoint: Inspecting, Administering {
 
     /// The broker at a glance.
     public func overview() async throws(EndpointError) -> Overview {
-        try await get("/api/overview", "the overview", tag: "management")
+        let overview: Overview = try await get("/api/overview", "the overview", tag: "management")
+        recent.withLock { $0.overview = overview }
+        return overview
     }
 
     /// The overview of the first of several endpoints that answers, such as the nodes of a cluster, and the place of that
@@ -107,6 +119,7 @@ public final class RemoteEndpoint: Inspecting, Administering {
     /// The nodes the broker lists, by name.
     public func nodes() async throws(EndpointError) -> [NodeInfo] {
         let nodes: [NodeInfo] = try await get("/api/nodes", "the list of nodes", tag: "monitoring")
+        recent.withLock { $0.downNodes = nodes.filter { $0.running == false }.map(\.name) }
         return nodes.sorted { $0.name < $1.name }
     }
 

@@ -24,6 +24,8 @@ struct Transport: Sendable {
         var body: ByteBuffer?
         /// Fields beyond those of every request. Line ends in a value are written as spaces.
         var headers: [(String, String)] = []
+        /// Takes the body of a successful reply piece by piece, on the event loop. The reply's body is then empty.
+        var sink: (@Sendable (ByteBuffer) -> Void)?
     }
 
     struct Reply: Sendable {
@@ -35,14 +37,15 @@ struct Transport: Sendable {
 
     let limits: RemoteLimits
     private let url: EndpointURL
-    private let credentials: Credentials
+    /// Nil for a server that gets no login.
+    private let credentials: Credentials?
     private let pool: NIOLoopBoundBox<ConnectionPool>
 
     var address: String { url.address }
 
     /// `tls` says who may sign the server's certificate, by default the system's authorities, and has the client's own.
     init(
-        _ url: EndpointURL, credentials: Credentials, limits: RemoteLimits,
+        _ url: EndpointURL, credentials: Credentials?, limits: RemoteLimits,
         tls: TLSConfiguration = .makeClientConfiguration()
     ) {
         self.url = url
@@ -84,7 +87,7 @@ struct Transport: Sendable {
     /// Sends a request with the login. If the broker refuses a token, the request is sent once more with a new one: the
     /// broker has not carried it out.
     private func authorizedExchange(_ request: Request) async throws(EndpointError) -> Reply {
-        guard let token = credentials.token else { return try await exchange(request, credentials.authorization) }
+        guard let token = credentials?.token else { return try await exchange(request, credentials?.authorization) }
         let sent = try await token.value()
         // RFC 6750 §2.1.
         let reply = try await exchange(request, "Bearer " + sent)
@@ -94,10 +97,10 @@ struct Transport: Sendable {
         return try await exchange(request, "Bearer " + other)
     }
 
-    private func exchange(_ request: Request, _ authorization: String) async throws(EndpointError) -> Reply {
+    private func exchange(_ request: Request, _ authorization: String?) async throws(EndpointError) -> Reply {
         let loop = pool.eventLoop
         let exchange = HTTPExchange(
-            head: head(of: request, authorization), body: request.body, largestReply: limits.largestReply,
+            head: head(of: request, authorization), body: request.body, largestReply: limits.largestReply, sink: request.sink,
             reply: loop.makePromise())
         let timer = loop.scheduleTask(in: TimeAmount(limits.requestTimeout)) {
             exchange.reply.fail(ExchangeError.timedOut)
@@ -115,9 +118,10 @@ struct Transport: Sendable {
         }
     }
 
-    private func head(of request: Request, _ authorization: String) -> HTTPRequestHead {
+    private func head(of request: Request, _ authorization: String?) -> HTTPRequestHead {
         // No Accept: RabbitMQ answers 406 to one on requests that have no reply body.
-        var headers: HTTPHeaders = ["Host": url.authority, "Authorization": authorization, "User-Agent": "warren"]
+        var headers: HTTPHeaders = ["Host": url.authority, "User-Agent": "warren"]
+        if let authorization { headers.add(name: "Authorization", value: authorization) }
         for (name, value) in request.headers {
             let line = value.unicodeScalars.map { $0.isASCII && $0.value >= 32 && $0.value != 127 ? $0 : " " }
             headers.add(name: name, value: String(String.UnicodeScalarView(line)))

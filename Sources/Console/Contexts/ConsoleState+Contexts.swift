@@ -103,7 +103,8 @@ extension ConsoleState {
         sentForm?.isAwaited = false
         others = OtherBrokers()
         problems = nil
-        return panel == .contexts ? show(panelBeforeBoard) : []
+        // A tail that the user cannot see must not stay bound on that broker.
+        return stopReading() + (panel == .contexts ? show(panelBeforeBoard) : [])
     }
 
     /// This state comes onto the screen in place of another. It takes over only what belongs to the user and the

@@ -1,0 +1,85 @@
+import Management
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+/// Where the Prometheus endpoints of a broker's nodes are.
+public struct MetricsAddresses: Hashable, Sendable {
+    /// The addresses are taken from the listeners that the broker reports.
+    public static let listeners = MetricsAddresses(named: [], isOff: false)
+
+    /// The port of the plugin `rabbitmq_prometheus`.
+    private static let defaultPort = 15_692
+    /// The most nodes that are asked.
+    private static let mostNodes = 64
+
+    let named: [EndpointURL]
+    let isOff: Bool
+}
+
+extension MetricsAddresses {
+    /// One URL for each node, such as `http://mq-a:15692`, with or without `/metrics`; or the single word `off`. Without
+    /// texts this is ``listeners``. Throws ``ConfigurationError/notAMetricsAddress``.
+    public init(_ texts: [String]) throws(ConfigurationError) {
+        isOff = texts == ["off"]
+        named = isOff ? [] : try texts.map(Self.url)
+    }
+
+    private static func url(_ text: String) throws(ConfigurationError) -> EndpointURL {
+        guard var parts = URLComponents(string: text), parts.user == nil, parts.password == nil else {
+            throw .notAMetricsAddress
+        }
+        if parts.port == nil, parts.scheme?.lowercased() == "http" { parts.port = defaultPort }
+        for end in ["/", "/detailed", "/metrics"] where parts.path.hasSuffix(end) { parts.path.removeLast(end.count) }
+        guard let whole = parts.string, let url = try? EndpointURL(whole) else { throw .notAMetricsAddress }
+        return url
+    }
+
+    /// One node to ask.
+    struct Target: Hashable, Sendable {
+        /// The node that must answer; nil if any node of the cluster may.
+        var node: String?
+        /// The addresses to try, the most likely first.
+        var urls: [EndpointURL]
+    }
+
+    /// The nodes to ask, for a broker that has sent this overview from this address.
+    func targets(_ overview: Overview, from management: EndpointURL) -> [Target] {
+        guard named.isEmpty else { return named.map { Target(node: nil, urls: [$0]) } }
+        return overview.listeningNodes.prefix(Self.mostNodes).compactMap { node in
+            let schemes = management.isEncrypted ? ["https", "http"] : ["http", "https"]
+            var urls: [EndpointURL] = []
+            for scheme in schemes {
+                for listener in overview.listeners where listener.node == node {
+                    guard listener.protocol == "\(scheme)/prometheus", let port = listener.port else { continue }
+                    let hosts = Self.hosts(of: listener, isAnswering: node == overview.node, management)
+                    for url in hosts.compactMap({ try? EndpointURL("\(scheme)://\($0):\(port)") })
+                    where url.user == nil && url.path.isEmpty && !urls.contains(url) {
+                        urls.append(url)
+                    }
+                }
+            }
+            return urls.isEmpty ? nil : Target(node: node, urls: Array(urls.prefix(6)))
+        }
+    }
+
+    /// The hosts at which a listener may be reached. Its address is usually a wildcard, and the host in a node's name
+    /// may be known only inside the cluster. The host of the management API fits the answering node, and nodes that
+    /// share a machine.
+    private static func hosts(of listener: Listener, isAnswering: Bool, _ management: EndpointURL) -> [String] {
+        let address = listener.ipAddress.flatMap { ["", "0.0.0.0", "::"].contains($0) ? nil : $0 }
+        let name = listener.node?.split(separator: "@").last.map(String.init)
+        // The loopback address of another machine would lead to this one.
+        let own = [address, name].compactMap { $0 }.filter { management.isLoopback || !EndpointURL.isLoopback($0) }
+        let hosts = own.map { $0.contains(":") ? "[\($0)]" : $0 }
+        return isAnswering ? [management.host] + hosts : hosts + [management.host]
+    }
+}
+
+extension Overview {
+    /// The nodes that are up, by name. Empty for a user without the tag "monitoring", who is told no listeners.
+    var listeningNodes: [String] { Set(listeners.compactMap(\.node)).sorted() }
+}

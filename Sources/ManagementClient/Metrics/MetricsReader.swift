@@ -1,0 +1,259 @@
+import Management
+
+#if canImport(Glibc)
+    import Glibc
+#elseif canImport(Musl)
+    import Musl
+#else
+    import Darwin
+#endif
+
+/// Reads the counts of queues from one node's `/metrics/detailed`, piece by piece as the reply arrives
+/// (https://prometheus.io/docs/instrumenting/exposition_formats/).
+///
+/// The reply has 500 bytes for each queue. The reader keeps only an unfinished line of it, and a line about the
+/// expected queue allocates nothing: each metric lists the queues in the same order.
+struct MetricsReader {
+    private typealias Bytes = UnsafeRawBufferPointer
+
+    /// Two names of 255 bytes, each byte escaped, fit twice.
+    private static let longestLine = 2_048
+
+    /// The node that the reply names as its own; LavinMQ names none.
+    private(set) var node: String?
+    /// Why the counts cannot be used; nil if they can.
+    private(set) var problem: String?
+
+    /// Queues of other vhosts are skipped: Prometheus has no login, and reports all.
+    private let vhosts: Set<String>
+    private var entries: [QueueCensus.Entry] = []
+    private var places: [QueueID: Int] = [:]
+    /// The entries of queues that the node does not lead.
+    private var unled: [Int] = []
+    /// The entry that the next line is probably about.
+    private var expected = 0
+    private var lastVhost = (name: "", isAllowed: false)
+    private var unfinished: [UInt8] = []
+    private var hasQueues = false
+
+    init(vhosts: Set<String>) { self.vhosts = vhosts }
+
+    /// Reads the next piece of the reply.
+    mutating func read(_ piece: UnsafeRawBufferPointer) {
+        var rest = piece
+        while let end = rest.place(of: "\n") {
+            if unfinished.isEmpty {
+                read(line: rest.before(end))
+            } else {
+                keep(rest.before(end))
+                let line = unfinished
+                unfinished = []
+                line.withUnsafeBytes { read(line: $0) }
+            }
+            rest = rest.from(end + 1)
+        }
+        keep(rest)
+    }
+
+    /// Ends the reply, and returns its queues with `node` as the node of those that it leads.
+    mutating func finish(as name: String?) -> [QueueCensus.Entry] {
+        if node == nil, !hasQueues { problem = "it answers with something else" }
+        for place in entries.indices { entries[place].node = name }
+        // A node keeps the last counts of a quorum queue for a while after it has lost the lead.
+        for place in unled { entries[place] = QueueCensus.Entry(entries[place].id, type: entries[place].type) }
+        return entries
+    }
+
+    private mutating func keep(_ bytes: Bytes) {
+        unfinished += bytes.prefix(Self.longestLine + 1 - unfinished.count)
+    }
+
+    // MARK: Lines
+
+    private enum Metric { case ready, unacknowledged, consumers, info }
+
+    private mutating func read(line: Bytes) {
+        if let rest = line.after("rabbitmq_detailed_queue_") {
+            guard let (metric, labels) = Self.metric(rest) else { return }
+            take(metric, line.count > Self.longestLine ? nil : Labels(labels))
+        } else if let rest = line.after("lavinmq_detailed_queue_") {
+            guard let (metric, labels) = Self.metric(rest) else { return }
+            take(metric, line.count > Self.longestLine ? nil : Labels(unescaped: labels))
+        } else if let labels = line.after("rabbitmq_identity_info{") {
+            node = Labels(labels)?.node?.text
+        }
+    }
+
+    private static func metric(_ text: Bytes) -> (Metric, labels: Bytes)? {
+        if let labels = text.after("messages_ready{") { return (.ready, labels) }
+        if let labels = text.after("messages_unacked{") { return (.unacknowledged, labels) }
+        if let labels = text.after("consumers{") { return (.consumers, labels) }
+        return text.after("info{").map { (.info, $0) }
+    }
+
+    private mutating func take(_ metric: Metric, _ labels: Labels?) {
+        guard let labels, let vhost = labels.vhost, let queue = labels.queue else {
+            problem = "a line about a queue cannot be read"
+            return
+        }
+        hasQueues = true
+        guard let place = place(vhost, queue) else { return }
+        switch metric {
+        case .ready: entries[place].ready = labels.count
+        case .unacknowledged: entries[place].unacknowledged = labels.count
+        case .consumers: entries[place].consumers = labels.count
+        case .info:
+            entries[place].type = labels.type.map(Self.type)
+            if labels.membership?.equals("leader") == false { unled.append(place) }
+        }
+    }
+
+    /// The entry of a queue, which is added if it is new; nil if the queue is skipped.
+    private mutating func place(_ vhost: Value, _ queue: Value) -> Int? {
+        if !vhost.equals(lastVhost.name) {
+            let name = vhost.text
+            lastVhost = (name, vhosts.contains(name))
+        }
+        guard lastVhost.isAllowed else { return nil }
+        if expected >= entries.count || !queue.equals(entries[expected].id.name)
+            || entries[expected].id.vhost != lastVhost.name
+        {
+            let id = QueueID(vhost: lastVhost.name, name: queue.text)
+            if let known = places[id] {
+                expected = known
+            } else if entries.count < QueueCensus.largestSize {
+                expected = entries.count
+                places[id] = expected
+                entries.append(QueueCensus.Entry(id))
+            } else {
+                problem = "it reports more than \(QueueCensus.largestSize) queues"
+                return nil
+            }
+        }
+        expected += 1
+        return expected - 1
+    }
+
+    /// The type as the management API names it. Prometheus names the Erlang module.
+    private static func type(_ module: Value) -> String {
+        if module.equals("rabbit_classic_queue") { return "classic" }
+        if module.equals("rabbit_quorum_queue") { return "quorum" }
+        return module.equals("rabbit_stream_queue") ? "stream" : module.text
+    }
+}
+
+/// The value of a label, as it stands in the line.
+private struct Value {
+    let bytes: UnsafeRawBufferPointer
+    var hasEscapes = false
+
+    var text: String {
+        guard hasEscapes else { return String(decoding: bytes, as: UTF8.self) }
+        var plain: [UInt8] = []
+        var isEscaped = false
+        for byte in bytes {
+            if isEscaped || byte != UInt8(ascii: "\\") {
+                plain.append(isEscaped && byte == UInt8(ascii: "n") ? UInt8(ascii: "\n") : byte)
+                isEscaped = false
+            } else {
+                isEscaped = true
+            }
+        }
+        return String(decoding: plain, as: UTF8.self)
+    }
+
+    func equals(_ other: String) -> Bool {
+        if hasEscapes { return text == other }
+        var other = other
+        return other.withUTF8 { $0.count == bytes.count && bytes.begins(with: UnsafeRawBufferPointer($0)) }
+    }
+}
+
+/// The labels that the reader needs of a line, and the line's number.
+private struct Labels {
+    var vhost, queue, type, membership, node: Value?
+    /// Nil unless the number is a possible count.
+    var count: Int?
+
+    /// Reads `name="value",…} number`; nil for anything else.
+    init?(_ text: UnsafeRawBufferPointer) {
+        var rest = text
+        while rest.first != UInt8(ascii: "}") {
+            guard let sign = rest.place(of: "="), let quoted = rest.from(sign).after("=\""),
+                let value = Self.value(quoted)
+            else { return nil }
+            if rest.after("vhost=") != nil {
+                vhost = value
+            } else if rest.after("queue=") != nil {
+                queue = value
+            } else if rest.after("queue_type=") != nil {
+                type = value
+            } else if rest.after("membership=") != nil {
+                membership = value
+            } else if rest.after("rabbitmq_node=") != nil {
+                node = value
+            }
+            rest = quoted.from(value.bytes.count + 1)
+            rest = rest.after(",") ?? rest
+        }
+        count = Self.count(rest.from(1))
+    }
+
+    /// Reads `queue="…", vhost="…"} number` of LavinMQ 2.9, which writes names as they are, without escapes.
+    init?(unescaped text: UnsafeRawBufferPointer) {
+        let separator: StaticString = "\", vhost=\""
+        guard let rest = text.after("queue=\""), let end = rest.lastPlace(of: "\"} "),
+            let middle = rest.before(end).lastPlace(of: separator)
+        else { return nil }
+        queue = Value(bytes: rest.before(middle))
+        vhost = Value(bytes: rest.before(end).from(middle + separator.utf8CodeUnitCount))
+        count = Self.count(rest.from(end + 2))
+    }
+
+    /// The value up to its closing quotation mark.
+    private static func value(_ text: UnsafeRawBufferPointer) -> Value? {
+        guard let end = text.place(of: "\"") else { return nil }
+        if text.before(end).place(of: "\\") == nil { return Value(bytes: text.before(end)) }
+        var place = 0
+        while place < text.count, text[place] != UInt8(ascii: "\"") {
+            place += text[place] == UInt8(ascii: "\\") ? 2 : 1
+        }
+        return place < text.count ? Value(bytes: text.before(place), hasEscapes: true) : nil
+    }
+
+    /// Reads a space and a number. A time stamp may follow.
+    private static func count(_ text: UnsafeRawBufferPointer) -> Int? {
+        guard let rest = text.after(" ") else { return nil }
+        let word = String(decoding: rest.before(rest.place(of: " ") ?? rest.count), as: UTF8.self)
+        return QueueCensus.count(Int(word) ?? Double(word).flatMap { Int(exactly: $0) })
+    }
+}
+
+extension QueueCensus {
+    /// A number of a broker if it is a possible count.
+    static func count(_ number: Int?) -> Int? { number.flatMap { (0...largestCount).contains($0) ? $0 : nil } }
+}
+
+extension UnsafeRawBufferPointer {
+    fileprivate func before(_ end: Int) -> Self { Self(rebasing: self[..<end]) }
+
+    fileprivate func from(_ start: Int) -> Self { Self(rebasing: self[start...]) }
+
+    fileprivate func place(of letter: Unicode.Scalar) -> Int? {
+        guard let start = baseAddress, let found = memchr(start, Int32(letter.value), count) else { return nil }
+        return UnsafeRawPointer(found) - start
+    }
+
+    fileprivate func lastPlace(of text: StaticString) -> Int? { indices.last { from($0).after(text) != nil } }
+
+    fileprivate func begins(with other: Self) -> Bool {
+        guard let start = baseAddress, let wanted = other.baseAddress else { return other.isEmpty }
+        return count >= other.count && memcmp(start, wanted, other.count) == 0
+    }
+
+    /// The bytes behind a prefix; nil if they do not begin with it.
+    fileprivate func after(_ prefix: StaticString) -> Self? {
+        let length = prefix.utf8CodeUnitCount
+        return begins(with: Self(start: prefix.utf8Start, count: length)) ? from(length) : nil
+    }
+}

@@ -1,0 +1,202 @@
+import Management
+import NIOCore
+import NIOHTTP1
+import NIOSSL
+import Synchronization
+
+/// Asks the Prometheus endpoints of all nodes for the counts of their queues. It has no credentials to send.
+final class MetricsScraper: Sendable {
+    /// What one node has answered.
+    struct Reading: Sendable {
+        var node: String?
+        var entries: [QueueCensus.Entry]
+        var replyTime: Duration
+    }
+
+    /// Why a node's counts are missing, for a person.
+    struct Failure: Error {
+        var reason: String
+    }
+
+    /// A node that did not answer is left alone for this time, so that it does not delay every refresh.
+    private static let retryWait: Duration = .seconds(30)
+    /// 100,000 queues make 50 MB, which are read as they arrive.
+    private static let limits = RemoteLimits(
+        connectTimeout: .seconds(2), requestTimeout: .seconds(15), largestReply: 1 << 30)
+
+    private enum Link {
+        case open(Transport)
+        case silent(Failure, since: ContinuousClock.Instant)
+    }
+
+    let addresses: MetricsAddresses
+    private let management: EndpointURL
+    private let tls: TLSConfiguration
+    private let links = Mutex<[MetricsAddresses.Target: Link]>([:])
+
+    init(_ addresses: MetricsAddresses, management: EndpointURL, tls: TLSConfiguration) {
+        self.addresses = addresses
+        self.management = management
+        self.tls = tls
+    }
+
+    /// Closes the connections to all nodes but these.
+    func close(except targets: [MetricsAddresses.Target] = []) {
+        links.withLock { links in
+            // order-free: each link is closed by itself.
+            for (target, link) in links where !targets.contains(target) {
+                if case .open(let transport) = link { transport.abandon() }
+                links[target] = nil
+            }
+        }
+    }
+
+    /// The queues of some vhosts on all nodes of the overview's cluster. `vhost` only spares the broker the others.
+    /// Throws if no node answers.
+    func census(_ overview: Overview, vhosts: Set<String>, only vhost: String?) async throws(Failure) -> QueueCensus {
+        let targets = addresses.targets(overview, from: management)
+        close(except: targets)
+        guard !targets.isEmpty else {
+            throw Failure(
+                reason: overview.listeners.isEmpty
+                    ? "the broker names its ports only to the tag 'monitoring'; use --metrics"
+                    : "enable the plugin rabbitmq_prometheus")
+        }
+        let nodes = overview.listeningNodes
+        let results = await withTaskGroup(of: (Int, Result<Reading, Failure>).self) { group in
+            for (place, target) in targets.enumerated() {
+                group.addTask { (place, await self.ask(target, among: nodes, vhosts: vhosts, only: vhost)) }
+            }
+            return await group.reduce(into: []) { $0.append($1) }.sorted { $0.0 < $1.0 }.map(\.1)
+        }
+        var readings: [Reading] = []
+        var missing: [QueueCensus.Missing] = []
+        for (target, result) in zip(targets, results) {
+            switch result {
+            case .success(let reading): readings.append(reading)
+            case .failure(let failure):
+                missing.append(.init(node: target.node ?? target.urls[0].address, reason: failure.reason))
+            }
+        }
+        guard !readings.isEmpty else { throw Failure(reason: missing[0].reason) }
+        return QueueCensus(readings, missing: nodes.isEmpty ? missing : absent(of: nodes, readings, missing))
+    }
+
+    /// The nodes that have not answered, each with its own failure or else with that of a named address.
+    private func absent(
+        of nodes: [String], _ readings: [Reading], _ failures: [QueueCensus.Missing]
+    ) -> [QueueCensus.Missing] {
+        let other =
+            addresses.named.isEmpty ? "it has no Prometheus listener" : failures.first?.reason ?? "no URL leads to it"
+        return nodes.filter { node in !readings.contains { $0.node == node } }.map { node in
+            failures.first { $0.node == node } ?? .init(node: node, reason: other)
+        }
+    }
+
+    private func ask(
+        _ target: MetricsAddresses.Target, among nodes: [String], vhosts: Set<String>, only vhost: String?
+    ) async -> Result<Reading, Failure> {
+        var transports: [Transport]
+        switch links.withLock({ $0[target] }) {
+        case .silent(let failure, let since)? where .now - since < Self.retryWait: return .failure(failure)
+        case .open(let transport)?: transports = [transport]
+        default: transports = target.urls.map { Transport($0, credentials: nil, limits: Self.limits, tls: tls) }
+        }
+        defer { for transport in transports { transport.abandon() } }
+        let began = ContinuousClock.now
+        var first: Failure?
+        for (place, transport) in transports.enumerated() {
+            do throws(Failure) {
+                let reading = try await Self.read(transport, vhosts: vhosts, only: vhost)
+                // A load balancer, a tunnel or a guessed host may lead to another node, or to another broker.
+                let wanted = target.node.map { [$0] } ?? nodes
+                guard wanted.isEmpty || wanted.contains(where: { $0 == reading.node }) else {
+                    throw Failure(reason: "\(transport.address) belongs to \(reading.node ?? "another broker")")
+                }
+                links.withLock { $0[target] = .open(transport) }
+                transports.remove(at: place)
+                return .success(reading)
+            } catch {
+                first = first ?? error
+            }
+        }
+        let failure = first ?? Failure(reason: "it has no address")
+        // A quick refusal costs nothing, so that node is asked again at the next refresh.
+        links.withLock { $0[target] = .now - began > .seconds(1) ? .silent(failure, since: .now) : nil }
+        return .failure(failure)
+    }
+
+    /// Reads the counts from one address. `node` is the node to assume if the reply names none.
+    static func read(
+        _ transport: Transport, vhosts: Set<String>, only vhost: String?, node: String? = nil
+    ) async throws(Failure) -> Reading {
+        let sink = Sink(vhosts: vhosts)
+        var request = Transport.Request(
+            method: .GET,
+            path: "/metrics/detailed?family=queue_coarse_metrics&family=queue_consumer_count"
+                + (vhost.map { "&vhost=\($0.percentEncoded)" } ?? ""),
+            resource: "the metrics")
+        request.sink = { piece in sink.reader.withLock { reader in piece.withUnsafeReadableBytes { reader.read($0) } } }
+        let began = ContinuousClock.now
+        do throws(EndpointError) {
+            _ = try await transport.perform(request)
+        } catch {
+            throw Failure(reason: "\(transport.address): \(error.cause)")
+        }
+        let replyTime = ContinuousClock.now - began
+        let (reading, problem) = sink.reader.withLock { reader in
+            let name = reader.node ?? node
+            return (Reading(node: name, entries: reader.finish(as: name), replyTime: replyTime), reader.problem)
+        }
+        if let problem { throw Failure(reason: "\(transport.address): \(problem)") }
+        return reading
+    }
+
+    private final class Sink: Sendable {
+        let reader: Mutex<MetricsReader>
+
+        init(vhosts: Set<String>) { reader = Mutex(MetricsReader(vhosts: vhosts)) }
+    }
+}
+
+extension QueueCensus {
+    /// Joins the answers of the nodes.
+    init(_ readings: [MetricsScraper.Reading], missing: [Missing] = []) {
+        var entries = readings.first?.entries ?? []
+        if readings.count > 1 {
+            var places = Dictionary(uniqueKeysWithValues: entries.enumerated().lazy.map { ($1.id, $0) })
+            for entry in readings.dropFirst().lazy.flatMap(\.entries) {
+                if let place = places[entry.id] {
+                    if entry.weight > entries[place].weight { entries[place] = entry }
+                } else {
+                    places[entry.id] = entries.count
+                    entries.append(entry)
+                }
+            }
+        }
+        self.init(
+            entries: entries, source: .prometheus(nodes: readings.compactMap(\.node)), missing: missing,
+            replyTime: readings.map(\.replyTime).max() ?? .zero)
+    }
+}
+
+extension QueueCensus.Entry {
+    /// Decides between two nodes that report the same queue: a leader comes before a follower. RabbitMQ 3 does not say
+    /// which node leads, so after a change of leader the larger count is taken: a purge must not look harmless.
+    fileprivate var weight: Int { node == nil ? -2 : (ready ?? -1) + (unacknowledged ?? 0) }
+}
+
+extension EndpointError {
+    /// What went wrong with a Prometheus endpoint. The usual message would give advice about the management API.
+    fileprivate var cause: String {
+        switch self {
+        case .unreachable(_, let reason): reason
+        case .timedOut: "no answer in time"
+        case .unauthorized, .forbidden: "it asks for a login"
+        case .notFound: "it has no /metrics/detailed"
+        case .server(let status, _): "status \(status)"
+        case .malformed(let what): what
+        default: message
+        }
+    }
+}
