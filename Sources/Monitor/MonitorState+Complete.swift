@@ -23,7 +23,7 @@ extension MonitorState {
             case .polledList(let list): capabilities.map(list.isSupported) == false || self[erased: list].isAnswered
             case .faults: !injectsFaults || faults.isAnswered
             case .timeline: recordsTimeline ? hasWholeTimeline : hasLeadership
-            case .capabilities, .queue, .detail, .leadership: true
+            case .capabilities, .rows, .keptSamples, .queue, .detail, .leadership: true
             }
         }
     }

@@ -23,6 +23,10 @@ public struct MonitorState: Sendable {
     public var nodes = Sample<[NodeInfo]>()
     /// The last page of queues received, with computed rates if the endpoint provides only counters.
     public var queues = Sample<Page<QueueInfo>>()
+    /// How ``queues`` was made from the counts of all queues; nil if it is a page that the broker has made.
+    public var counted: CountedQueues?
+    /// Whether the broker has so many queues that they are counted, if the order and the filter allow it.
+    public var hasManyQueues = false
     /// The request that ``queues`` answers. It differs from ``wantedQueues`` until the answer to a new request arrives.
     public var listedQueues: QueuePageRequest
     /// The page of queues that is wanted.
@@ -67,6 +71,7 @@ public struct MonitorState: Sendable {
     /// Clears the lists of the previous vhost, so that no action can use their rows.
     public mutating func forgetLists() {
         queues.value = nil
+        counted = nil
         for list in lists.keys { lists[list]?.value = nil }
     }
 

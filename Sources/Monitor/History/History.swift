@@ -47,6 +47,25 @@ public struct History: Sendable {
         }
     }
 
+    /// Adds the samples that the broker has kept, for the times of which this history has none.
+    mutating func record(kept samples: [KeptSample], of subject: ChartSubject, at now: Duration) {
+        func fill(_ tracked: TrackedObject) {
+            let points = samples.map { tracked.point($0, at: now - $0.age) }
+            objects[tracked] = object(tracked).filled(with: points, time: \.time)
+        }
+        switch subject {
+        case .overview:
+            overview = overview.filled(with: samples.map { OverviewPoint($0, at: now - $0.age) }, time: \.time)
+        case .queue(let id):
+            makeRoom(for: queues[id] == nil ? 1 : 0, keeping: [id])
+            queues[id, default: QueueHistory()].record(kept: samples, at: now)
+        case .exchange(let id): fill(.exchange(id))
+        case .connection(let name): fill(.connection(name))
+        case .channel(let name): fill(.channel(name))
+        case .node(let name): fill(.node(name))
+        }
+    }
+
     /// The history up to a time, for looking back.
     public func until(_ time: Duration) -> History {
         var past = self
@@ -74,6 +93,12 @@ public struct History: Sendable {
         let newcomers = samples.count { queues[$0.id] == nil }
         makeRoom(for: newcomers, keeping: Set(samples.map(\.id)))
         return samples.map { record($0, at: time, asPoint: true) }
+    }
+
+    /// Records only the counts of these queues: their rates were not read at this time.
+    mutating func record(counts samples: [QueueInfo], at time: Duration) {
+        makeRoom(for: samples.count { queues[$0.id] == nil }, keeping: Set(samples.map(\.id)))
+        for sample in samples { queues[sample.id, default: QueueHistory()].record(countsOf: sample, at: time) }
     }
 
     /// Records the detail of one queue and returns it with its rates filled in. `asPoint: false` adds no point: the
@@ -113,6 +138,23 @@ private struct QueueHistory: Sendable {
         var past = self
         past.points = points.prefix(while: { $0.time <= time })
         return past
+    }
+
+    mutating func record(countsOf sample: QueueInfo, at time: Duration) {
+        var point = QueuePoint(sample, at: time)
+        (point.publish, point.deliver, point.ack, point.hasOnlyCounts) = (nil, nil, nil, true)
+        points.append(point)
+        lastSeen = time
+    }
+
+    mutating func record(kept samples: [KeptSample], at now: Duration) {
+        let kept = samples.map { QueuePoint($0, at: now - $0.age) }
+        // Samples with counts and rates replace the points that have only counts. LavinMQ keeps no counts of a queue.
+        let from = kept.first { $0.ready != nil }?.time ?? now
+        var own = Ring<QueuePoint>(capacity: points.capacity)
+        for point in points where !point.hasOnlyCounts || point.time < from { own.append(point) }
+        points = own.filled(with: kept, time: \.time)
+        lastSeen = now
     }
 
     mutating func record(_ sample: QueueInfo, at time: Duration, asPoint: Bool) -> QueueInfo {

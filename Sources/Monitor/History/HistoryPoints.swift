@@ -50,6 +50,8 @@ public struct QueuePoint: Hashable, Sendable {
     public var deliver: Double?
     /// Acknowledgements per second.
     public var ack: Double?
+    /// Whether the rates were not requested, because the queue was off the screen (see ``CountedQueues``).
+    public var hasOnlyCounts = false
 
     init(_ queue: QueueInfo, at time: Duration) {
         self.time = time

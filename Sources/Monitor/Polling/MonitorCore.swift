@@ -8,6 +8,7 @@ struct MonitorCore: Sendable {
         case woken
         case show(Set<Resource.Kind>)
         case list(QueuePageRequest)
+        case focus(Focus)
         case select(QueueID?)
         case open(DetailTarget?)
         case watch([QueueID]?)
@@ -26,6 +27,9 @@ struct MonitorCore: Sendable {
         case overview(Overview)
         case nodes([NodeInfo])
         case queues(Page<QueueInfo>)
+        case census(QueueCensus?)
+        case rows(RowsRead)
+        case keptSamples([KeptSample])
         case queue(QueueInfo)
         case polledList(AnyPolledList, any Sendable)
         case vhosts([VhostInfo])
@@ -35,8 +39,12 @@ struct MonitorCore: Sendable {
         case leadership(ClusterPoll)
     }
 
-    private(set) var poller: Poller
-    private(set) var state: MonitorState
+    var poller: Poller
+    var state: MonitorState
+    private(set) var focus = Focus()
+    var counting = Counting()
+    /// The chart whose kept samples were requested last.
+    var askedChart: ChartSubject?
     private var watchList = WatchList()
     private var leadershipLog = LeadershipLog()
     /// Wall-clock time at time 0 of the monitor, seconds since 1970.
@@ -55,7 +63,7 @@ struct MonitorCore: Sendable {
 
     /// Applies an event and updates the state. The caller must execute the returned actions.
     mutating func apply(_ event: Event, at now: Duration) -> [Poller.Action] {
-        let actions = actions(for: event, at: now)
+        let actions = actions(for: event, at: now) + followFocus(at: now)
         refreshState(at: now)
         return actions
     }
@@ -65,14 +73,27 @@ struct MonitorCore: Sendable {
         case .started: return poller.start(at: now)
         case .woken: return poller.wake(at: now)
         case .show(let kinds): return poller.show(kinds, at: now)
-        case .refresh: return poller.refresh(at: now)
+        case .refresh:
+            counting.isRefused = false
+            _ = chooseWay(for: poller.page)
+            return poller.refresh(at: now)
         case .pause(let paused): return poller.pause(paused, at: now)
         case .rest(let resting): return poller.rest(resting, at: now)
         case .setInterval(let interval): return poller.setInterval(interval, at: now)
         case .list(let request):
-            sortLoadedQueues(for: request)
-            if request.vhost != poller.page.vhost { state.forgetLists() }
+            if request.vhost != poller.page.vhost {
+                state.forgetLists()
+                counting = Counting(isAllowed: counting.isAllowed)
+            }
+            arrangeCounted(for: request)
+            if state.counted == nil { sortLoadedQueues(for: request) }
             return poller.list(request, at: now)
+        case .focus(let new):
+            let isRefiltered = new.filter != focus.filter
+            focus = new
+            guard isRefiltered else { return [] }
+            arrangeCounted(for: poller.page)
+            return poller.wake(at: now)
         case .select(let queue):
             if queue != poller.selected { state.queue = Sample() }
             return poller.select(queue, at: now)
@@ -100,7 +121,9 @@ struct MonitorCore: Sendable {
             if case .capabilities(let capabilities) = answer { outcome = .capabilities(capabilities) }
             let actions = poller.finish(id, outcome, at: now)
             for case .keep(let request) in actions { keep(answer, to: request, at: now) }
-            return actions + poller.watch(watchList.queues, at: now)
+            // A census changes the time of the next one, which the poller has planned already.
+            let replanned = if case .census = answer { poller.wake(at: now) } else { [Poller.Action]() }
+            return actions + replanned + poller.watch(watchList.queues, at: now)
         }
     }
 
@@ -127,7 +150,13 @@ struct MonitorCore: Sendable {
     private mutating func keep(_ answer: Answer, to request: Poller.Request, at now: Duration) {
         switch answer {
         case .capabilities: break
-        case .overview(let overview): state.overview.value = state.history.record(overview, at: now)
+        case .overview(let overview):
+            state.overview.value = state.history.record(overview, at: now)
+            // Counts from the management API come seldom, so the rows are read as often as the overview.
+            if !counting.list.isFromPrometheus { counting.list.beginRound(at: now) }
+        case .keptSamples(let samples):
+            guard case .keptSamples(let subject) = request.resource else { return }
+            state.history.record(kept: samples, of: subject, at: now)
         case .faults(let faults): state.faults.value = faults
         case .timeline(let timeline):
             state.timeline.value = timeline
@@ -174,12 +203,24 @@ struct MonitorCore: Sendable {
             }
             state.queues.value = page
             state.listedQueues = asked
-            watchList.offer(page, asked)
-            watchAffectedQueues()
-            guard !poller.isVisible(.leadership) else { return }
-            let watched = watchList.queues
-            record(.queues, at: now) { log, poll in log.learn(page.items, watched: watched, poll) }
+            counting.size.listed = page.totalCount
+            forgetCounts()
+            watch(page, asked, as: .queues, at: now)
+        case .census(let census): keep(census, at: now)
+        case .rows(let rows):
+            if let page = keep(rows, at: now) { watch(page, poller.page, as: .rows, at: now) }
         }
+    }
+
+    /// Shows queues that were read in full to the failover's watch.
+    private mutating func watch(
+        _ page: Page<QueueInfo>, _ asked: QueuePageRequest, as kind: Resource.Kind, at now: Duration
+    ) {
+        watchList.offer(page, asked)
+        watchAffectedQueues()
+        guard !poller.isVisible(.leadership) else { return }
+        let watched = watchList.queues
+        record(kind, at: now) { log, poll in log.learn(page.items, watched: watched, poll) }
     }
 
     private mutating func watchAffectedQueues() {
@@ -228,6 +269,8 @@ struct MonitorCore: Sendable {
         refresh(\.overview, .overview, at: now)
         refresh(\.nodes, .nodes, at: now)
         refresh(\.queues, .queues, at: now)
+        if state.queues.value == nil { forgetCounts() }
+        state.hasManyQueues = hasManyQueues
         refresh(\.queue, .queue, at: now)
         for list in poller.lists { refresh(\.[erased: list], .polledList(list), at: now) }
         refresh(\.vhosts, .vhosts, at: now)

@@ -20,7 +20,7 @@ extension Poller {
         if case .polledList(let list) = kind, isRemoteList { result = max(result, list.shortestInterval) }
         if !isVisible(kind) { result = result * PollingLimits.hiddenFactor }
         let share = isRemoteList ? PollingLimits.remoteListReplyShare : PollingLimits.replyShare
-        result = max(result, self[kind].replyTime * share)
+        result = max(result, (kind == .queues ? censusInterval : nil) ?? self[kind].replyTime * share)
         return max(interval, min(result, PollingLimits.longestInterval))
     }
 

@@ -86,6 +86,10 @@ public struct Poller: Sendable {
     private(set) var lists: [AnyPolledList] = []
 
     private var slots: [Resource.Kind: Slot] = [:]
+    /// The least time between two censuses; nil while the queues are requested as pages.
+    private(set) var censusInterval: Duration?
+    /// The resources that are requested once, until their requests end.
+    private var errands: [Resource.Kind: Resource] = [:]
     private var nextID = 0
     /// The broker throttles requests: send none before this time.
     private var throttledUntil: Duration = .zero
@@ -129,9 +133,31 @@ public struct Poller: Sendable {
             for kind in kinds where kind.isVhostList { self[kind] = Slot(inFlight: self[kind].inFlight) }
         }
         self.page = page
-        self[.queues].isForced = true
+        if !isCounting { self[.queues].isForced = true }
         return dispatch(at: now)
     }
+
+    /// Whether the counts of all queues are requested in place of a page.
+    var isCounting: Bool { censusInterval != nil }
+
+    /// Requests the counts of all queues at most this often, or with nil pages again. Returns whether that is a change:
+    /// then another event, such as ``wake(at:)``, must follow.
+    mutating func count(every interval: Duration?) -> Bool {
+        guard interval != censusInterval else { return false }
+        if isCounting != (interval != nil) { self[.queues].isForced = true }
+        censusInterval = interval
+        return true
+    }
+
+    /// Requests a resource once. It is not repeated if it fails.
+    mutating func askOnce(_ resource: Resource, at now: Duration) -> [Action] {
+        errands[resource.kind] = resource
+        self[resource.kind].isForced = true
+        return dispatch(at: now)
+    }
+
+    /// Whether a resource of this kind that is requested once has not been answered yet.
+    func isAsking(_ kind: Resource.Kind) -> Bool { errands[kind] != nil }
 
     /// Sets the queue whose detail is wanted; nil for none.
     public mutating func select(_ queue: QueueID?, at now: Duration) -> [Action] {
@@ -199,6 +225,7 @@ public struct Poller: Sendable {
             if resource(kind) == nil { self[kind].isForced = true }
             return dispatch(at: now)
         }
+        errands[kind] = nil
         var actions: [Action] = []
         switch outcome {
         case .failed(let error):
@@ -257,6 +284,7 @@ public struct Poller: Sendable {
         capabilities = nil
         endpoint = (endpoint + 1) % endpointCount
         for kind in kinds { (self[kind].inFlight, self[kind].keptFrom) = (nil, nil) }
+        errands = [:]
         var wait: Duration = .zero
         if connectionFailures >= endpointCount { wait = max(interval, PollingLimits.shortestRetry) }
         switch error {
@@ -284,7 +312,7 @@ public struct Poller: Sendable {
         var actions: [Action] = []
         for kind in order {
             // A hidden resource is requested only if nothing else is in flight, so that it never delays a visible one.
-            let limit = isVisible(kind) || kind == .capabilities ? PollingLimits.requestsInFlight : 1
+            let limit = isVisible(kind) || kind == .capabilities || isAsking(kind) ? PollingLimits.requestsInFlight : 1
             guard slots.values.count(where: { $0.inFlight != nil }) < limit, self[kind].inFlight == nil,
                 let resource = resource(kind), let due = due(kind), due <= now
             else { continue }
@@ -302,7 +330,7 @@ public struct Poller: Sendable {
 
     /// Every kind of resource, in the order in which they are requested.
     var kinds: [Resource.Kind] {
-        [.capabilities, .overview, .nodes, .queues, .queue] + lists.map(Resource.Kind.polledList)
+        [.capabilities, .overview, .nodes, .queues, .queue, .rows, .keptSamples] + lists.map(Resource.Kind.polledList)
             + [.vhosts, .detail, .faults, .timeline, .leadership]
     }
 
@@ -340,7 +368,8 @@ public struct Poller: Sendable {
         case .capabilities: .capabilities
         case .overview: .overview
         case .nodes: .nodes
-        case .queues: .queues(page)
+        case .queues: isCounting ? .census(vhost: page.vhost) : .queues(page)
+        case .rows, .keptSamples: errands[kind]
         case .queue: selected.map(Resource.queue)
         case .polledList(let list):
             isVisible(kind) && capabilities.map(list.isSupported) == true ? .polledList(list, vhost: page.vhost) : nil

@@ -25,6 +25,7 @@ public final class PollingClient: Sendable {
     private let events: AsyncStream<MonitorCore.Event>
     private let send: AsyncStream<MonitorCore.Event>.Continuation
     private let current = Mutex(0)
+    private let latestFocus = Mutex(Focus())
     /// The queues that this console last wanted each endpoint to watch.
     private let watchedBy: Mutex<[Int: [QueueID]]> = Mutex([:])
 
@@ -34,17 +35,20 @@ public final class PollingClient: Sendable {
     private let origin = ContinuousClock.now
 
     /// A client that polls nothing until ``run()``. There must be at least one endpoint; the first is tried first.
+    /// Without `countsQueues`, the broker makes the page of queues however many it has: see ``CountedQueues``.
     public init(
         endpoints: [Endpoint], interval: Duration = PollingLimits.defaultInterval,
         visible: Set<Resource.Kind> = [.overview, .nodes, .queues],
-        queues: QueuePageRequest = QueuePageRequest(),
+        queues: QueuePageRequest = QueuePageRequest(), countsQueues: Bool = true,
         publish: @escaping @Sendable (MonitorState) -> Void
     ) {
         self.endpoints = endpoints
         self.publish = publish
-        initial = MonitorCore(
+        var core = MonitorCore(
             addresses: endpoints.map(\.address), interval: interval, visible: visible, queues: queues,
             wallClock: Date().timeIntervalSince1970)
+        core.counting.isAllowed = countsQueues
+        initial = core
         (events, send) = AsyncStream.makeStream()
     }
 
@@ -59,6 +63,12 @@ public final class PollingClient: Sendable {
 
     /// Sets the wanted page of queues. A new sort order shows at once if the whole list is loaded.
     public func list(_ queues: QueuePageRequest) { send.yield(.list(queues)) }
+
+    /// Tells what the screen shows.
+    public func focus(_ focus: Focus) {
+        latestFocus.withLock { $0 = focus }
+        send.yield(.focus(focus))
+    }
 
     /// Sets the queue whose detail is wanted; nil for none.
     public func select(_ queue: QueueID?) { send.yield(.select(queue)) }
@@ -109,6 +119,8 @@ public final class PollingClient: Sendable {
             var timer: Task<Void, Never>?
             send.yield(.started)
             for await event in events {
+                // Filtering all queues may take longer than typing the next letter.
+                if case .focus(let focus) = event, focus != latestFocus.withLock({ $0 }) { continue }
                 let actions = core.apply(event, at: now)
                 current.withLock { $0 = core.poller.endpoint }
                 for action in actions {
@@ -195,6 +207,10 @@ public final class PollingClient: Sendable {
         case .overview: .overview(try await endpoint.overview())
         case .nodes: .nodes(try await endpoint.nodes())
         case .queues(let request): .queues(try await endpoint.queues(request))
+        case .census(let vhost): .census(try await (endpoint as? any QueueCounting)?.census(vhost: vhost))
+        case .rows(let ids): .rows(try await RowsRead.ask(endpoint, for: ids))
+        case .keptSamples(let subject):
+            .keptSamples(try await (endpoint as? any HistoryKeeping)?.keptSamples(of: subject) ?? [])
         case .queue(let id): .queue(try await endpoint.queue(vhost: id.vhost, name: id.name))
         case .polledList(let list, let vhost): .polledList(list, try await list.fetch(endpoint, vhost))
         case .vhosts: .vhosts(try await endpoint.vhosts())

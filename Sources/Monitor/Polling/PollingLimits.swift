@@ -14,6 +14,18 @@ public enum PollingLimits {
     public static let longestInterval: Duration = .seconds(60)
     /// A remote list's interval is at least this many times its reply time.
     static let remoteListReplyShare = 10
+    /// The same for the counts of all queues from the management API. They decide only the order of the rows.
+    static let listedCensusReplyShare = 30
+    /// The shortest interval for those counts.
+    static let shortestListedCensusInterval: Duration = .seconds(15)
+    /// How many rows off the screen are read in full at each refresh of a counted list; 1 ms each for RabbitMQ.
+    static let otherRows = 50
+    /// After this time no more rows of one request are read, so that those already read reach the screen.
+    static let longestRowsTime: Duration = .seconds(2)
+    /// Figures of a row that are older than this are dropped.
+    static let detailsLifetime: Duration = .seconds(90)
+    /// Above this number of rows with figures, only those of the page keep them.
+    static let mostDetails = 2_000
     /// Every interval is at least this many times the reply time.
     static let replyShare = 2
     /// How often the timeline of the engine in this process is requested.

@@ -10,6 +10,12 @@ public enum Resource: Hashable, Sendable {
     case nodes
     /// One page of the queues.
     case queues(QueuePageRequest)
+    /// The counts of all queues of a vhost, or of all vhosts, in place of a page.
+    case census(vhost: String?)
+    /// Some queues of the census, each in full. Requested once.
+    case rows([QueueID])
+    /// The samples that the broker keeps of an object. Requested once.
+    case keptSamples(ChartSubject)
     /// One queue with its consumers.
     case queue(QueueID)
     /// A list that a panel declares, of a vhost or of all.
@@ -33,8 +39,12 @@ public enum Resource: Hashable, Sendable {
         case overview
         /// See ``Resource/nodes``.
         case nodes
-        /// See ``Resource/queues(_:)``.
+        /// See ``Resource/queues(_:)`` and ``Resource/census(vhost:)``.
         case queues
+        /// See ``Resource/rows(_:)``.
+        case rows
+        /// See ``Resource/keptSamples(_:)``.
+        case keptSamples
         /// See ``Resource/queue(_:)``.
         case queue
         /// See ``Resource/polledList(_:vhost:)``.
@@ -57,7 +67,9 @@ public enum Resource: Hashable, Sendable {
         case .capabilities: .capabilities
         case .overview: .overview
         case .nodes: .nodes
-        case .queues: .queues
+        case .queues, .census: .queues
+        case .rows: .rows
+        case .keptSamples: .keptSamples
         case .queue: .queue
         case .polledList(let list, _): .polledList(list)
         case .vhosts: .vhosts

@@ -1,0 +1,169 @@
+import Management
+
+/// The list of queues of a broker that has many. It sorts and filters the counts of all queues, makes a page of them,
+/// and chooses the rows to read in full.
+///
+/// Rows are read in rounds, one for each refresh: those on the screen, and some others of the page in turn, so that
+/// their problems are found too.
+struct CountedList: Sendable {
+    private struct Details {
+        var queue: QueueInfo
+        var readAt: Duration
+    }
+
+    /// Nil before the first census.
+    private(set) var counted: CountedQueues?
+    private var countedAt: Duration = .zero
+    private var page = Page<QueueCensus.Entry>(whole: [])
+    private var details: [QueueID: Details] = [:]
+    /// The rows that were requested in this round; nil while none was.
+    private var asked: Set<QueueID>?
+
+    /// The time between two censuses, by what the last one has cost the broker.
+    var interval: Duration {
+        guard let census = counted?.census else { return .zero }
+        if isFromPrometheus { return census.replyTime * PollingLimits.remoteListReplyShare }
+        return max(PollingLimits.shortestListedCensusInterval, census.replyTime * PollingLimits.listedCensusReplyShare)
+    }
+
+    var isFromPrometheus: Bool { if case .prometheus? = counted?.census.source { true } else { false } }
+
+    /// Takes in new counts. ``arrange(_:_:)`` must follow.
+    mutating func take(_ census: QueueCensus, at now: Duration) {
+        counted = CountedQueues(census)
+        countedAt = now
+    }
+
+    /// Chooses the page. O(n) in the number of queues. Like RabbitMQ's, a page past the end is the first.
+    mutating func arrange(_ request: QueuePageRequest, _ filter: QueueFilter?) {
+        guard let entries = counted?.census.entries else { return }
+        var (places, keys) = ([Int](), [QueueSortKey]())
+        var (ready, unacknowledged) = (0, 0)
+        for (place, entry) in entries.enumerated() {
+            let queue = QueueInfo(entry)
+            guard filter?.passes(queue) != false else { continue }
+            places.append(place)
+            keys.append(QueueSortKey(queue, by: request.sort))
+            ready += entry.ready ?? 0
+            unacknowledged += entry.unacknowledged ?? 0
+        }
+        let exists = request.page - 1 <= (keys.count - 1) / request.pageSize
+        let order = QueuePageRequest(
+            page: exists ? request.page : 1, pageSize: request.pageSize, sort: request.sort ?? .name,
+            descending: request.descending)
+        // Only a name filter can fail, and this request has none.
+        guard let chosen = try? order.positions(among: keys) else { return }
+        page = chosen.replacingItems(by: chosen.items.map { entries[places[$0]] })
+        page.totalCount = entries.count
+        counted?.filter = filter?.text ?? ""
+        counted?.ready = ready
+        counted?.unacknowledged = unacknowledged
+    }
+
+    /// The page with the newest figures of each row, and how it was made.
+    func listed(_ request: QueuePageRequest) -> (page: Page<QueueInfo>, counted: CountedQueues)? {
+        guard var counted else { return nil }
+        var rows = page.items.map { entry in
+            details[entry.id].map { joined($0, entry) } ?? QueueInfo(entry)
+        }
+        // A row may have newer counts than those by which the page was chosen.
+        if let sort = request.sort { rows = rows.sorted(by: sort, descending: request.descending) }
+        for entry in page.items { counted.readAt[entry.id] = details[entry.id]?.readAt }
+        return (page.replacingItems(by: rows), counted)
+    }
+
+    /// The counts of RabbitMQ's management API are 3 to 10 s behind, those of Prometheus at most 5 s. So these are
+    /// taken even if they came earlier.
+    private func joined(_ details: Details, _ entry: QueueCensus.Entry) -> QueueInfo {
+        let isNewer =
+            switch counted?.census.source {
+            case .prometheus(let nodes)?: counted?.census.missing.isEmpty == true || nodes.contains { $0 == entry.node }
+            default: countedAt > details.readAt
+            }
+        var queue = details.queue
+        if isNewer, entry.ready != nil { queue.take(countsOf: entry) }
+        return queue
+    }
+
+    // MARK: Rows
+
+    /// Begins a round: all rows on the screen are due again.
+    mutating func beginRound(at now: Duration) {
+        asked = nil
+        // order-free: a filter.
+        details = details.filter { now - $0.value.readAt < PollingLimits.detailsLifetime }
+    }
+
+    /// The rows to read now, the most urgent first. They are not due again in this round.
+    mutating func dueRows(onScreen: [QueueID], isPaused: Bool) -> [QueueID] {
+        var due = oldestFirst(onScreen.filter { asked?.contains($0) != true && !(isPaused && details[$0] != nil) })
+        if asked == nil, !isPaused { due += others(beside: Set(onScreen)) }
+        asked = (asked ?? []).union(due)
+        return due
+    }
+
+    /// Rows off the screen. An empty queue has no problem that its counts would hide. A queue that may be stuck comes
+    /// first, because that is known only after three samples.
+    private func others(beside onScreen: Set<QueueID>) -> [QueueID] {
+        let rows = page.items.filter { ($0.ready != 0 || $0.unacknowledged != 0) && !onScreen.contains($0.id) }
+        let suspects = rows.filter {
+            ($0.unacknowledged ?? 0) > 0 && (details[$0.id]?.queue.messageStats?.ack?.rate ?? 0) == 0
+        }
+        let first = Array(oldestFirst(suspects.map(\.id)).prefix(PollingLimits.otherRows / 2))
+        let rest = oldestFirst(rows.map(\.id)).filter { !first.contains($0) }
+        return first + rest.prefix(PollingLimits.otherRows - first.count)
+    }
+
+    private func oldestFirst(_ ids: [QueueID]) -> [QueueID] {
+        let times = ids.map { details[$0]?.readAt ?? .seconds(-1) }
+        return ids.indices.sorted { (times[$0], $0) < (times[$1], $1) }.map { ids[$0] }
+    }
+
+    /// Takes in rows that were read, adds them to the history, and returns them as they are listed.
+    mutating func take(_ rows: RowsRead, history: inout History, at now: Duration) -> [QueueInfo] {
+        asked?.subtract(rows.unread)
+        if !rows.gone.isEmpty { counted?.census.entries.removeAll { rows.gone.contains($0.id) } }
+        let entries = Dictionary(page.items.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
+        // While refreshing is paused no round begins, and the user may still move through all pages.
+        // order-free: a filter.
+        if details.count > PollingLimits.mostDetails { details = details.filter { entries[$0.key] != nil } }
+        let joined = rows.queues.compactMap { queue in
+            entries[queue.id].map { self.joined(Details(queue: queue, readAt: now), $0) }
+        }
+        let queues = history.record(joined, at: now)
+        for queue in queues { details[queue.id] = Details(queue: queue, readAt: now) }
+        return queues
+    }
+}
+
+/// The answer to a request for several queues, each by itself.
+struct RowsRead: Sendable {
+    var queues: [QueueInfo] = []
+    /// Those that do not exist any more, or not for this user.
+    var gone: Set<QueueID> = []
+    /// Those that were not requested, because the others took too long.
+    var unread: [QueueID] = []
+
+    /// Requests the queues one after the other, so that the other resources keep a connection.
+    static func ask(_ endpoint: any Inspecting, for ids: [QueueID]) async throws(EndpointError) -> RowsRead {
+        var rows = RowsRead()
+        let deadline = ContinuousClock.now + PollingLimits.longestRowsTime
+        for id in ids {
+            guard ContinuousClock.now < deadline else {
+                rows.unread.append(id)
+                continue
+            }
+            do throws(EndpointError) {
+                rows.queues.append(try await endpoint.queue(vhost: id.vhost, name: id.name))
+            } catch {
+                switch error {
+                case .notFound, .forbidden: rows.gone.insert(id)
+                // The row keeps its counts and shows no other figures. One such queue must not cost all rows theirs.
+                case .server(500, _), .malformed, .refused: break
+                default: throw error
+                }
+            }
+        }
+        return rows
+    }
+}

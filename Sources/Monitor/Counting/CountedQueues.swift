@@ -1,0 +1,52 @@
+public import Management
+
+/// How a page of queues was made from the counts of all queues, on a broker with many of them.
+///
+/// Every row of such a page has its counts, from the time of ``MonitorState/queues``. Its other figures, such as state
+/// and rates, are there once the row has been read by itself.
+public struct CountedQueues: Sendable {
+    /// The counts of all queues. A state that is kept for looking back has no entries.
+    public var census: QueueCensus
+    /// The text of the filter that was applied to all queues; empty for none.
+    public var filter = ""
+    /// Messages ready in all queues that pass the filter.
+    public var ready = 0
+    /// Messages unacknowledged in them.
+    public var unacknowledged = 0
+    /// When each row was last read by itself, in the monitor's time.
+    public var readAt: [QueueID: Duration] = [:]
+    /// Whether the census has the types of the queues; RabbitMQ 3 leaves them out of its metrics.
+    var hasTypes = true
+
+    /// The counts of all queues, before a page is made of them.
+    public init(_ census: QueueCensus) {
+        self.census = census
+        hasTypes = census.entries.isEmpty || census.entries.contains { $0.type != nil }
+    }
+
+    /// Whether the counts are enough to apply a filter.
+    public func canApply(_ filter: QueueFilter) -> Bool { filter.canJudge(.counted(hasType: hasTypes)) }
+}
+
+extension QueueInfo {
+    /// A queue of which only the counts are known.
+    init(_ entry: QueueCensus.Entry) {
+        self.init(vhost: entry.id.vhost, name: entry.id.name)
+        (type, node) = (entry.type, entry.node)
+        take(countsOf: entry)
+    }
+
+    mutating func take(countsOf entry: QueueCensus.Entry) {
+        (messagesReady, messagesUnacknowledged) = (entry.ready, entry.unacknowledged)
+        messages = entry.ready.flatMap { ready in entry.unacknowledged.map { ready + $0 } }
+        consumers = entry.consumers ?? consumers
+    }
+
+    /// A queue with every figure that a census has, to find out what can be sorted and filtered by them.
+    static func counted(hasType: Bool) -> QueueInfo {
+        QueueInfo(
+            QueueCensus.Entry(
+                QueueID(vhost: "", name: ""), type: hasType ? "" : nil, node: "", ready: 0, unacknowledged: 0,
+                consumers: 0))
+    }
+}

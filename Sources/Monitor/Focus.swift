@@ -1,0 +1,43 @@
+public import Management
+
+/// What the screen shows, where that decides what the monitor requests.
+public struct Focus: Hashable, Sendable {
+    /// The queues on the screen. Of a broker with many queues only these are read in full at each refresh.
+    public var rows: [QueueID]
+    /// The filter for all queues of such a broker; nil for none.
+    public var filter: QueueFilter?
+    /// The object whose charts are open. The samples that the broker keeps of it are requested once.
+    public var chart: ChartSubject?
+
+    /// A focus, by default on nothing.
+    public init(rows: [QueueID] = [], filter: QueueFilter? = nil, chart: ChartSubject? = nil) {
+        self.rows = rows
+        self.filter = filter
+        self.chart = chart
+    }
+}
+
+/// A filter that the monitor applies to the counts of all queues. Filters are compared by their texts.
+public struct QueueFilter: Hashable, Sendable {
+    /// As typed.
+    public let text: String
+    /// Whether a queue has all figures that the filter compares.
+    let canJudge: @Sendable (QueueInfo) -> Bool
+    let passes: @Sendable (QueueInfo) -> Bool
+
+    /// A filter. `canJudge` tells whether a queue has all figures that `passes` compares.
+    public init(
+        _ text: String, canJudge: @escaping @Sendable (QueueInfo) -> Bool,
+        passes: @escaping @Sendable (QueueInfo) -> Bool
+    ) {
+        self.text = text
+        self.canJudge = canJudge
+        self.passes = passes
+    }
+
+    /// Whether both have the same text.
+    public static func == (left: QueueFilter, right: QueueFilter) -> Bool { left.text == right.text }
+
+    /// Feeds the text to a hasher.
+    public func hash(into hasher: inout Hasher) { hasher.combine(text) }
+}
