@@ -25,6 +25,14 @@ struct EndpointOptions: ParsableArguments {
             valueName: "url"))
     var amqpAddresses: [String] = []
 
+    @Option(
+        name: .customLong("metrics"),
+        help: ArgumentHelp(
+            "Prometheus URL from which more than 500 queues are counted. Give one for each node of a cluster, or off.",
+            discussion: "Left out, the listeners that the broker reports are asked. No password is sent there.",
+            valueName: "url"))
+    var metricsAddresses: [String] = []
+
     @Flag(help: "Send the password over plain HTTP to another machine.")
     var insecure = false
 
@@ -65,6 +73,7 @@ struct EndpointOptions: ParsableArguments {
             var plan = RemoteTarget.Plan(found, environment: environment)
             if found == nil { plan.urls = addresses }
             if !amqpAddresses.isEmpty { (plan.amqpURLs, plan.amqpName) = (amqpAddresses, "--amqp") }
+            if !metricsAddresses.isEmpty { (plan.metricsURLs, plan.metricsName) = (metricsAddresses, "--metrics") }
             plan.allowsInsecure = plan.allowsInsecure || insecure
             if let cacertfile { plan.tls.authorities = cacertfile }
             if let certfile { (plan.tls.certificate, plan.tls.key) = (certfile, keyfile) }

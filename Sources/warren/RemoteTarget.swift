@@ -15,6 +15,9 @@ struct RemoteTarget {
         var amqpURLs: [String]
         /// Where the user has written the AMQP addresses, for errors.
         var amqpName: String
+        /// The Prometheus endpoints, and where the user has written them.
+        var metricsURLs: [String]
+        var metricsName: String
         var allowsInsecure: Bool
         var tls: ClientTLSFiles
         /// The variables that may give user and password.
@@ -30,6 +33,7 @@ struct RemoteTarget {
             (urls, amqpURLs, amqpName) = (
                 context?.urls ?? [], context?.amqpURLs ?? [], "amqp of \(context?.name ?? "")"
             )
+            (metricsURLs, metricsName) = (context?.metricsURLs ?? [], "metrics of \(context?.name ?? "")")
             allowsInsecure = context?.isInsecure == true
             tls = ClientTLSFiles(
                 authorities: context?.authorities, certificate: context?.certificate, key: context?.key)
@@ -48,6 +52,7 @@ struct RemoteTarget {
         if let user = plan.context?.user { environment[Credentials.userVariable] = user }
         if let password = plan.password { environment[Credentials.passwordVariable] = password }
         let token = plan.context?.token.map { Self.token(from: $0, first: plan.firstToken) }
+        let metrics = try Self.metrics(plan)
         let places = try plan.urls.map { text in
             let url = try EndpointURL(text)
             if url.hasPassword {
@@ -57,7 +62,7 @@ struct RemoteTarget {
             }
             let credentials = try token.map(Credentials.init) ?? Credentials(for: url, environment: environment)
             let endpoint = try RemoteEndpoint(
-                url, credentials: credentials, allowInsecure: plan.allowsInsecure, tls: plan.tls)
+                url, credentials: credentials, metrics: metrics, allowInsecure: plan.allowsInsecure, tls: plan.tls)
             return AMQPAddresses.Place(endpoint: endpoint, url: url, credentials: credentials)
         }
         guard let first = places.first else { throw ConfigurationError.notAnAddress }
@@ -104,6 +109,14 @@ struct RemoteTarget {
         return BearerToken {
             if let token = first.withLock({ $0.take() }) { return token }
             return try await source.readInBackground(.token, environment: ProcessInfo.processInfo.environment)
+        }
+    }
+
+    private static func metrics(_ plan: Plan) throws -> MetricsAddresses {
+        do {
+            return try MetricsAddresses(plan.metricsURLs)
+        } catch {
+            throw Failure("\(plan.metricsName): \(error)", .usage)
         }
     }
 

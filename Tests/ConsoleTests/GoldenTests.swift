@@ -71,7 +71,9 @@ struct Screens {
             state.theme = try #require(state.settings.themes.themes.first { $0.name == theme })
             text += "== \(name)\n" + state.render().golden
         }
-        return text
+        var counted = try CountingRig(size: size).state
+        counted.theme = try #require(counted.settings.themes.themes.first { $0.name == theme })
+        return text + "== many queues\n" + counted.render().golden
     }
 
     static func state(

@@ -108,7 +108,7 @@ struct Session {
         switch effect {
         case .show(let resources) where broker.settings.notify?.pollsEverywhere == true:
             client.show(resources.union(Panel.overview.resources))
-        case .show, .list, .select, .open, .watch, .refresh, .pause, .setInterval: client.follow(effect)
+        case .show, .list, .focus, .select, .open, .watch, .refresh, .pause, .setInterval: client.follow(effect)
         case .reread(let ticket, let mutation): reread(mutation, ticket)
         case .perform(let mutation):
             pendingChanges += 1

@@ -85,6 +85,8 @@ public struct ConsoleState: Sendable {
     var past = Past()
     /// The object whose details were last requested.
     var requestedDetail: DetailTarget?
+    /// What the monitor was last told that the screen shows.
+    var requestedFocus = Focus()
     /// When the selection last moved; the detail is requested once the selection rests.
     var selectedAt: Duration = .zero
     /// The queue whose detail was last requested.

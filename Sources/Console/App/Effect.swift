@@ -7,6 +7,8 @@ public enum Effect: Hashable, Sendable {
     case show(Set<Resource.Kind>)
     /// Request this page of queues.
     case list(QueuePageRequest)
+    /// Tell the monitor what the screen shows.
+    case focus(Focus)
     /// Request the detail of this queue; nil for none.
     case select(QueueID?)
     /// Request the details of this object; nil for none.
@@ -54,6 +56,7 @@ extension PollingClient {
         switch effect {
         case .show(let resources): show(resources)
         case .list(let request): list(request)
+        case .focus(let shown): focus(shown)
         case .select(let queue): select(queue)
         case .open(let target): open(target)
         case .watch(let queues): watch(queues)

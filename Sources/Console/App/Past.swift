@@ -35,6 +35,8 @@ struct Past: Sendable {
         kept.history = History()
         kept.recording = FailoverRecording()
         kept.timeline.value = nil
+        // The page stays, so the counts of all other queues need not.
+        kept.counted?.census.entries = []
         states.append(kept)
         rows += kept.rowCount
         while states.count > Self.stateLimit || (rows > Self.rowLimit && states.count > 1) {

@@ -20,7 +20,9 @@ public struct Snapshot: Sendable {
     ) async throws(EndpointError) -> Snapshot {
         let (states, publish) = AsyncStream.makeStream(of: MonitorState.self)
         let visible = panel.resources
-        let client = PollingClient(endpoints: endpoints, visible: visible, queues: settings.queues) {
+        // One page with all figures, because there is no later refresh that would fill them in.
+        let client = PollingClient(endpoints: endpoints, visible: visible, queues: settings.queues, countsQueues: false)
+        {
             publish.yield($0)
         }
         let polling = Task { await client.run() }

@@ -88,6 +88,7 @@ extension ConsoleState {
             requestedDetail = wantedDetail
             effects.append(.open(wantedDetail))
         }
+        effects += followFocus()
         for panel in Panel.all { effects += panel.afterEvent(&self) }
         effects += watchProblems()
         if case .confirm(var confirmation) = dialog {

@@ -1,3 +1,4 @@
+import Management
 import Monitor
 import Terminal
 
@@ -17,6 +18,8 @@ struct TimeChart {
 
     /// The text before the legend.
     var title: String
+    /// The object whose kept samples fill the chart when it opens. One of an object's charts names it: the first.
+    var subject: ChartSubject?
     var lines: [Line]
     /// Whether names and latest values are shown beside the title.
     var hasLegend = true

@@ -6,6 +6,8 @@ public struct Context: Hashable, Sendable {
     public var urls: [String]
     /// AMQP URLs of its nodes, without user and password; if empty, the listeners that the broker reports are used.
     public var amqpURLs: [String] = []
+    /// URLs of the Prometheus endpoints of its nodes, or only "off"; if empty, the broker's listeners are used.
+    public var metricsURLs: [String] = []
     /// The user's name; `nil` leaves it to the environment.
     public var user: String?
     /// Where the password comes from; `nil` leaves it to the environment.

@@ -8,6 +8,7 @@ import Yams
 ///   production:
 ///     urls: [https://mq-a.example, https://mq-b.example]   # or url: with one
 ///     amqp: amqps://mq-a.example?cacertfile=/etc/mq/ca.pem   # default: the listeners that the broker reports
+///     metrics: [http://mq-a.example:15692, http://mq-b.example:15692]   # or off; default: the listeners too
 ///     user: ops
 ///     password_command: [pass, show, mq]     # or password_file:, password_env:, and with mode 0600 password:
 ///     # or instead of both token_command:, token_file: or token_env:
@@ -39,7 +40,7 @@ public struct ContextFile: Sendable {
     private static let fields = [
         "url", "urls", "amqp", "user", "password", "password_file", "password_command", "password_env", "vhost",
         "token_file", "token_command", "token_env", "cacertfile", "certfile", "keyfile", "color",
-        "read_only", "locked", "insecure", "theme", "refresh",
+        "metrics", "read_only", "locked", "insecure", "theme", "refresh",
     ]
 
     /// The user's contexts: those of a file, by default of `$XDG_CONFIG_HOME/warren/config.yaml`; none if that default
@@ -119,7 +120,7 @@ private struct ContextReader {
     func context(named name: String, node: Node, mode: Int) throws(FileError) -> Context {
         try checkLogin()
         return Context(
-            name: name, urls: try urls(node), amqpURLs: try amqpURLs(), user: try text("user"),
+            name: name, urls: try urls(node), amqpURLs: try amqpURLs(), metricsURLs: try metricsURLs(), user: try text("user"),
             password: try source(.password, mode: mode), token: try source(.token, mode: mode),
             authorities: try file("cacertfile"), certificate: try file("certfile"), key: try file("keyfile"),
             color: try color(), vhost: try text("vhost"),
@@ -188,6 +189,16 @@ private struct ContextReader {
             throw yaml.error(node, path + ".amqp", "an address or a list of them is expected")
         }
         for (text, node) in texts { try check(text, node, "amqp", schemes: ["amqp", "amqps"]) }
+        return texts.map(\.text)
+    }
+
+    private func metricsURLs() throws(FileError) -> [String] {
+        guard let node = given["metrics"] else { return [] }
+        guard let texts = yaml.texts(of: node), !texts.isEmpty else {
+            throw yaml.error(node, path + ".metrics", "an address, a list of them, or off is expected")
+        }
+        if texts.map(\.text) == ["off"] { return ["off"] }
+        for (text, node) in texts { try check(text, node, "metrics", schemes: ["http", "https"]) }
         return texts.map(\.text)
     }
 

@@ -9,6 +9,16 @@ private func parse(_ text: String, mode: Int = 0o644) throws -> ContextFile {
     try ContextFile.parse(text, file: URL(filePath: "/etc/warren/config.yaml"), mode: mode, home: "/home-of-ops")
 }
 
+@Test("a context names the Prometheus endpoints, or switches them off")
+func metricsOfAContext() throws {
+    func metrics(_ text: String) throws -> [String]? {
+        try parse("contexts: {mq: {url: https://mq, metrics: \(text)}}").contexts.first?.metricsURLs
+    }
+    #expect(try metrics("[http://a:15692, https://b]") == ["http://a:15692", "https://b"])
+    #expect(try metrics("off") == ["off"])
+    #expect(throws: FileError.self) { try metrics("http://ops:secret@a") }
+}
+
 @Test("a context says where a broker is, who asks, and what may be done")
 func contexts() throws {
     let file = try parse(

@@ -71,7 +71,7 @@ private func channelCharts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeCh
     let points = monitor.history.object(.channel(ref.id.name))
     return [
         TimeChart(
-            title: "per second",
+            title: "per second", subject: .channel(ref.id.name),
             lines: [
                 TimeChart.Line("published", .publish, points, at: \.time, \.incoming),
                 TimeChart.Line("confirmed", .depth, points, at: \.time, \.confirmed),

@@ -44,7 +44,7 @@ private func connectionCharts(_ ref: ObjectRef, _ monitor: MonitorState) -> [Tim
     let points = monitor.history.object(.connection(ref.id.name))
     return [
         TimeChart(
-            title: "bytes per second",
+            title: "bytes per second", subject: .connection(ref.id.name),
             lines: [
                 TimeChart.Line("from the client", .publish, points, at: \.time, \.incoming, Figures.octets),
                 TimeChart.Line("to the client", .deliver, points, at: \.time, \.outgoing, Figures.octets),

@@ -28,7 +28,7 @@ private func consumerCharts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeC
     let points = monitor.history.object(.channel(name))
     return [
         TimeChart(
-            title: "channel, per second",
+            title: "channel, per second", subject: .channel(name),
             lines: [
                 TimeChart.Line("delivered", .deliver, points, at: \.time, \.outgoing),
                 TimeChart.Line("acked", .ack, points, at: \.time, \.acknowledged),

@@ -68,7 +68,7 @@ private func exchangeCharts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeC
     let points = monitor.history.object(.exchange(ref.id))
     return [
         TimeChart(
-            title: "messages per second",
+            title: "messages per second", subject: .exchange(ref.id),
             lines: [
                 TimeChart.Line("in", .publish, points, at: \.time, \.incoming),
                 TimeChart.Line("to queues", .deliver, points, at: \.time, \.outgoing),

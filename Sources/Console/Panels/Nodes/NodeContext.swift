@@ -30,7 +30,7 @@ struct NodeContext: Hashable, Sendable {
         if let page = monitor.queues.value {
             isWhole =
                 page.isWhole && monitor.listedQueues.vhost == nil && monitor.listedQueues.nameFilter.isEmpty
-                && monitor.hidden(from: .queues) == nil
+                && monitor.counted == nil && monitor.hidden(from: .queues) == nil
             for name in states.keys.sorted() { roles[name] = Roles() }
             for queue in page.items { count(queue) }
         }

@@ -28,7 +28,8 @@ private func nodeCharts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart
     let points = monitor.history.object(.node(ref.id.name))
     return [
         TimeChart(
-            title: "memory", lines: [TimeChart.Line("used", .depth, points, at: \.time, \.level, Figures.octets)])
+            title: "memory", subject: .node(ref.id.name),
+            lines: [TimeChart.Line("used", .depth, points, at: \.time, \.level, Figures.octets)])
     ]
 }
 

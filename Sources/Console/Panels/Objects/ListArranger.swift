@@ -43,6 +43,24 @@ protocol ListArranger: Sendable {
 
     /// How many objects are listed, and by which filter: the beginning of the line above the list.
     func summary(_ scope: ListScope, _ state: ConsoleState) -> [(String, ThemeRole)]
+
+    /// The totals of all objects that pass the filter, if they are known although only a page is loaded.
+    func totals(_ state: ConsoleState) -> String?
+
+    /// How many objects the filter that is being typed lets pass, if it is applied to more than those that are loaded.
+    func matches(_ text: String, _ monitor: MonitorState) -> String?
+
+    /// The objects of this name, if names are known beyond the loaded objects.
+    func objects(named name: String, _ monitor: MonitorState) -> [ObjectRef]?
+}
+
+/// Most lists know only what is loaded.
+extension ListArranger {
+    func totals(_ state: ConsoleState) -> String? { nil }
+
+    func matches(_ text: String, _ monitor: MonitorState) -> String? { nil }
+
+    func objects(named name: String, _ monitor: MonitorState) -> [ObjectRef]? { nil }
 }
 
 /// Sorts and filters the loaded rows in the console.

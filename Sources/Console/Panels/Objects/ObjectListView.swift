@@ -37,7 +37,7 @@ enum ObjectListView {
             pen += canvas.put(text, role, column: pen, row: row) + 2
         }
         guard !list.totals.isEmpty else { return }
-        let totals = (scope.isWhole ? "" : "this page: ") + list.totals
+        let totals = listing.arranger.totals(state) ?? (scope.isWhole ? "" : "this page: ") + list.totals
         let start = canvas.size.columns - 1 - TextWidth.of(totals)
         if start > pen { canvas.put(totals, .text, column: start, row: row) }
     }
@@ -50,7 +50,9 @@ enum ObjectListView {
         Fields.draw(field, column: pen, row: row, width: width, isFocused: true, &canvas)
         pen += width + 2
         let loaded = listing.scope(state.monitor)?.loaded ?? 0
-        let matches = "\(Figures.exact(state.list.rows.count)) of \(Figures.exact(loaded)) loaded match"
+        let matches =
+            listing.arranger.matches(field.text, state.monitor)
+            ?? "\(Figures.exact(state.list.rows.count)) of \(Figures.exact(loaded)) loaded match"
         let error = state.list.filterError
         canvas.put(
             TextWidth.cutEnd(error?.description ?? matches, max(0, canvas.size.columns - pen - 1)),
@@ -94,6 +96,7 @@ enum ObjectListView {
             return "No \(listing.noun) matches the filter. \(state.keyName(of: .back)) clears it."
         }
         if case .filter(let field) = state.dialog, !field.text.isEmpty {
+            if listing.arranger.matches(field.text, state.monitor) != nil { return "No \(listing.noun) matches." }
             return "No loaded \(listing.noun) matches."
                 + (listing.arranger.sendsFilter ? " Enter asks the broker." : "")
         }

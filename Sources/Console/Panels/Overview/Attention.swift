@@ -28,11 +28,15 @@ struct Attention: Hashable, Sendable {
             let row = NodeRows.row(node, context)
             if row.isProblem { items.append(Item(sign: "!", text: row.words, role: row.role, opens: row.ref)) }
         }
+        for missing in monitor.counted?.census.missing ?? []
+        where !items.contains(where: { $0.opens == .node(missing.node) }) {
+            items.append(Item(sign: "!", text: missing.sentence, role: .warning, opens: .node(missing.node)))
+        }
         // All loaded queues, even if their list is filtered.
         let isFiltered = !state.queues.filter.isEmpty || state.queues.problemsOnly
         let rows =
             isFiltered
-            ? (monitor.queues.value?.items ?? []).map { QueueRow($0, seen: monitor.history.queue($0.id)) }
+            ? (monitor.queues.value?.items ?? []).map { QueueRow(listed: $0, monitor) }
             : state.queues.rows.compactMap(\.queueRow)
         for row in rows where row.isProblem {
             let words = RowWords(row)

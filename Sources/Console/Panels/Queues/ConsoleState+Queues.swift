@@ -15,7 +15,7 @@ extension ConsoleState {
 
     /// The same queue with its findings.
     var targetRow: QueueRow? {
-        knownQueue.map { QueueRow($0, seen: monitor.history.queue($0.id), replicas: replicas(of: $0.id)) }
+        knownQueue.map { QueueRow(listed: $0, monitor, replicas: replicas(of: $0.id)) }
     }
 
     /// What the members of a quorum queue report; empty unless the queue is open.
@@ -42,6 +42,7 @@ extension ConsoleState {
     private func readQueue(_ id: QueueID) -> QueueInfo? {
         let row = queues.selection?.id == id ? queues.selectedRow : queues.rows.first { $0.ref.id == id }
         guard let detail = monitor.queue.value, detail.id == id else { return row?.queue }
+        if monitor.hasOnlyCounts(of: id) { return detail }
         if let row, let (listed, detailed) = both(monitor.queues.sampledAt, monitor.queue.sampledAt), listed > detailed
         {
             return row.queue

@@ -84,7 +84,7 @@ extension ConsoleState {
             BulkDialog(
                 "\(verb.capitalizedFirst) \(count)?",
                 button: verb.capitalizedFirst, mutations: marked.map { mutation($0.id) },
-                typingReason: typingReason, listedAt: monitor.queues.sampledAt, at: now
+                typingReason: typingReason, listedAt: monitor.queuesCountedAt, at: now
             ) { [others] age in ["\(count): \(names).", "\(loss) (as listed \(age) ago)."] + others })
     }
 }

@@ -7,7 +7,7 @@ enum QueueCharts {
         let points = monitor.history.queue(ref.id)
         return [
             TimeChart(
-                title: "messages",
+                title: "messages", subject: .queue(ref.id),
                 lines: [
                     TimeChart.Line("ready", .depth, points, at: \.time, \.ready, Figures.whole),
                     TimeChart.Line("unacked", .ack, points, at: \.time, \.unacknowledged, Figures.whole),

@@ -84,7 +84,7 @@ enum QueueFinding: Hashable, Sendable {
         _ queue: QueueInfo, _ limit: UnackedLimit?, _ points: Ring<QueuePoint>
     ) -> QueueFinding? {
         guard let unacked = queue.messagesUnacknowledged, unacked > 0, queue.consumers != 0 else { return nil }
-        let recent = points.suffix(stalledSamples)
+        let recent = points.lazy.filter { !$0.hasOnlyCounts }.suffix(stalledSamples)
         guard recent.count == stalledSamples else { return nil }
         // Without rates (`rates_mode = none`, `disable_stats`) it is unknown whether anything is acknowledged.
         guard recent.contains(where: { $0.ack != nil || $0.deliver != nil }) else { return nil }
@@ -109,7 +109,8 @@ enum QueueFinding: Hashable, Sendable {
     }
 
     private static func trend(_ queue: QueueInfo, _ points: Ring<QueuePoint>) -> QueueFinding? {
-        let recent = points.suffix(trendSamples.upperBound)
+        // The samples that LavinMQ keeps of a queue have rates, but no counts.
+        let recent = points.suffix(trendSamples.upperBound).drop { $0.ready == nil }
         guard recent.count >= trendSamples.lowerBound, let first = recent.first, let last = recent.last,
             let (was, now) = both(first.ready, last.ready), last.time > first.time
         else { return nil }

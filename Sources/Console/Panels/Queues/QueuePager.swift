@@ -2,6 +2,7 @@ import Management
 import Monitor
 
 /// Lets the broker sort and filter the queues, because there may be too many to load. The broker sends one page.
+/// If there are many queues, the monitor makes that page from the counts of all (``CountedQueues``).
 struct QueuePager: ListArranger {
     /// The sort keys are these fields, in this order.
     private static let fields = Array(QueueSortField.allCases)
@@ -46,7 +47,27 @@ struct QueuePager: ListArranger {
         return [.list(state.pageRequest)]
     }
 
-    func isFiltered(_ monitor: MonitorState) -> Bool { !monitor.listedQueues.nameFilter.isEmpty }
+    func isFiltered(_ monitor: MonitorState) -> Bool {
+        // A census may lack a queue that was declared in the last seconds.
+        !monitor.listedQueues.nameFilter.isEmpty || monitor.counted != nil
+    }
+
+    func totals(_ state: ConsoleState) -> String? {
+        guard let counted = state.monitor.counted, counted.filter == state.list.filter, !state.list.problemsOnly else {
+            return nil
+        }
+        return counted.totals
+    }
+
+    func matches(_ text: String, _ monitor: MonitorState) -> String? {
+        guard monitor.counted?.filter == text, let scope = monitor.queues.value?.scope else { return nil }
+        return "\(Figures.exact(scope.filtered)) of \(Figures.exact(scope.total)) match"
+    }
+
+    func objects(named name: String, _ monitor: MonitorState) -> [ObjectRef]? {
+        guard let entries = monitor.counted?.census.entries, !entries.isEmpty else { return nil }
+        return entries.filter { $0.id.name == name }.map(\.id).sorted().map(ObjectRef.queue)
+    }
 
     func summary(_ scope: ListScope, _ state: ConsoleState) -> [(String, ThemeRole)] {
         guard let page = state.monitor.queues.value else { return [] }
@@ -66,12 +87,18 @@ struct QueuePager: ListArranger {
             let sorted = scope.isWhole ? "sorted here" : "only this page is sorted"
             parts.append(("\(sorted): the broker could not sort", .warning))
         }
+        let counted = state.monitor.counted
         if !filter.isEmpty {
             parts.append((filter.words, .warning))
-            if filter.hasLocalPart, !scope.isWhole {
+            if counted.map({ $0.filter != list.filter }) ?? filter.hasLocalPart, !scope.isWhole {
                 parts.append(("\(Figures.exact(list.rows.count)) of this page match", .warning))
             }
         }
+        if list.problemsOnly, counted != nil {
+            let unread = page.items.count { $0.messages != 0 && state.monitor.hasOnlyCounts(of: $0.id) }
+            if unread > 0 { parts.append(("\(Figures.exact(unread)) not checked yet", .warning)) }
+        }
+        parts += counted?.summary(state) ?? []
         if state.monitor.wantedQueues != state.monitor.listedQueues, state.monitor.queues.error == nil {
             parts.append(("loading …", .dim))
         }

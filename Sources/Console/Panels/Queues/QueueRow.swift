@@ -13,10 +13,10 @@ final class QueueRow: Sendable {
     /// What deserves attention, the worst first.
     let findings: [QueueFinding]
 
-    init(_ queue: QueueInfo, seen points: Ring<QueuePoint>, replicas: [ReplicaStatus] = []) {
+    init(_ queue: QueueInfo, seen points: Ring<QueuePoint>, replicas: [ReplicaStatus] = [], hasOnlyCounts: Bool = false) {
         self.queue = queue
         unackedLimit = UnackedLimit(queue.consumerDetails)
-        findings = QueueFinding.all(of: queue, limit: unackedLimit, seen: points, replicas: replicas)
+        findings = hasOnlyCounts ? [] : QueueFinding.all(of: queue, limit: unackedLimit, seen: points, replicas: replicas)
     }
 
     /// Whether the queue needs attention.

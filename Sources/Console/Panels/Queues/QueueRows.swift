@@ -78,7 +78,7 @@ enum QueueRows {
             var queue = queue
             // Only the detail of the selected queue has consumers.
             if queue.id == detail?.id, let consumers = detail?.consumerDetails { queue.consumerDetails = consumers }
-            let derived = QueueRow(queue, seen: monitor.history.queue(queue.id))
+            let derived = QueueRow(listed: queue, monitor)
             // The row gets no words: the listing makes them for the selected queue only.
             var row = ObjectRow(.queue(queue.id))
             row.item = derived

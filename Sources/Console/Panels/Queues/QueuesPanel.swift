@@ -3,7 +3,7 @@ import Monitor
 import Terminal
 
 extension Panel {
-    /// Every queue. The broker sorts and filters them, and sends a page.
+    /// Every queue, a page at a time.
     public static let queues = Panel(
         "queues", tab: "Queues", key: "2", summary: "every queue", hides: .otherVhosts, freshness: queueFreshness,
         listing: queueListing, detail: { _, state in ObjectDetail(lines: QueuePane.lines(state.queuePane, state)) },
@@ -22,8 +22,14 @@ extension ObjectRef {
 private let queueListing = Listing(
     "queue", QueueRows.columns, arranger: QueuePager(), preview: .charts, creating: .declareQueue, items: { $0.queues },
     ref: { .queue($0.id) }, unlisted: { .queue($0) },
-    totals: QueueRows.totals, export: QueueRows.export, words: { $0.targetRow.map { RowWords($0) } },
+    totals: QueueRows.totals, export: QueueRows.export, words: queueWords,
     rows: QueueRows.rows)
+
+private func queueWords(_ state: ConsoleState) -> RowWords? {
+    var words = state.targetRow.map { RowWords($0) }
+    if let shortfall = state.monitor.counted?.shortfall { words?.more = shortfall }
+    return words
+}
 
 private func queueFreshness(_ state: ConsoleState) -> Freshness {
     let monitor = state.monitor

@@ -1,0 +1,69 @@
+import Management
+import Monitor
+import Terminal
+
+/// What the list says about its figures when it is made from the counts of all queues.
+extension CountedQueues {
+    /// From this width on, the line above the list has room for reasons.
+    private static let wide = 140
+
+    /// The nodes that give no metrics, and the age of the figures on the screen. The header has the age of the counts.
+    func summary(_ state: ConsoleState) -> [(String, ThemeRole)] {
+        var parts: [(String, ThemeRole)] = []
+        if let first = census.missing.first {
+            let more = census.missing.count > 1 ? " +\(census.missing.count - 1)" : ""
+            let room = state.size.columns >= Self.wide ? 60 : 0
+            parts.append((state.nodeNames.fit("no metrics: \(first.node)\(more)", room), .warning))
+        }
+        let times = state.queuesOnScreen.compactMap { readAt[$0] }
+        guard let age = times.min().map({ max(.zero, state.viewedAt - $0) }) else { return parts }
+        let isOld = age > max(state.monitor.interval, PollingLimits.shortestRemoteListInterval) * 3
+        let role: ThemeRole = isOld ? .warning : .dim
+        switch census.source {
+        case .prometheus: parts.append(("rates \(Figures.age(age)) old", role))
+        case .management:
+            parts.append(("rows \(Figures.age(age)) old", role))
+            if state.size.columns >= 100 { parts.append(("no Prometheus", .dim)) }
+        }
+        return parts
+    }
+
+    /// Why Prometheus does not give all counts, and what follows from that; nil if it does.
+    var shortfall: String? {
+        if case .management(let reason) = census.source {
+            return "The order is refreshed seldom without Prometheus (\(reason))."
+        }
+        return census.missing.first?.sentence
+    }
+
+    /// The totals of all queues that pass the filter.
+    var totals: String { "ready \(Figures.count(ready))  unacked \(Figures.count(unacknowledged))" }
+}
+
+extension QueueCensus.Missing {
+    /// One sentence for a person.
+    var sentence: String {
+        "\(node) gives no metrics (\(reason)). Its queues are counted every "
+            + "\(Figures.age(QueueCensus.missingNodesInterval))."
+    }
+}
+
+extension MonitorState {
+    /// Whether only the counts of a listed queue are known.
+    func hasOnlyCounts(of id: QueueID) -> Bool { counted.map { $0.readAt[id] == nil } ?? false }
+
+    /// When the oldest counts in the list of queues were read.
+    var queuesCountedAt: Duration? {
+        let isMixed = counted?.census.missing.isEmpty == false
+        return queues.sampledAt.map { isMixed ? $0 - QueueCensus.missingNodesInterval : $0 }
+    }
+}
+
+extension QueueRow {
+    /// A listed queue. Counts alone give no findings: a queue without consumers may be a delay queue or a stream.
+    convenience init(listed queue: QueueInfo, _ monitor: MonitorState) {
+        self.init(
+            queue, seen: monitor.history.queue(queue.id),
+            hasOnlyCounts: queue.state == nil && monitor.hasOnlyCounts(of: queue.id))
+    }
+}

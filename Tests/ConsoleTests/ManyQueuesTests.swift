@@ -1,0 +1,255 @@
+import Management
+import Terminal
+import Testing
+
+@testable import Console
+@testable import Monitor
+
+/// A console and its monitor on a broker with 2,000 queues, of which "q1999" is the fullest. The test holds the clock.
+struct CountingRig {
+    var state: ConsoleState
+    var queues = (0..<2_000).map {
+        Fixture.queue("q\($0)", "classic", ready: $0, unacked: 0, rates: (7, 7, 7), consumers: 1)
+    }
+    var source = QueueCensus.Source.prometheus(nodes: ["rabbit@mq-1"])
+    var missing: [QueueCensus.Missing] = []
+    var kept: [KeptSample] = []
+    /// Every request so far.
+    var asked: [Resource] = []
+    private var core: MonitorCore
+    private var wake: Duration?
+
+    init(size: Size = Size(columns: 80, rows: 24), change: (inout CountingRig) -> Void = { _ in }) throws {
+        let settings = ConsoleSettings(themes: try ThemeLibrary(wanted: nil, environment: [:]))
+        core = MonitorCore(
+            addresses: ["http://mq.example:15672"], interval: .seconds(1), visible: Panel.queues.resources,
+            queues: settings.queues)
+        state = ConsoleState(settings: settings, monitor: core.state, size: size, panel: .queues)
+        change(&self)
+        send(.started)
+        pass(1)
+    }
+
+    var names: [String] { state.queues.rows.map(\.ref.name) }
+    var text: String { state.render().text }
+    var censuses: Int { asked.count { if case .census = $0 { true } else { false } } }
+    var pages: Int { asked.count { if case .queues = $0 { true } else { false } } }
+    var rowsRead: [String] {
+        asked.flatMap { resource -> [String] in if case .rows(let ids) = resource { ids.map(\.name) } else { [] } }
+    }
+
+    mutating func pass(_ seconds: Int) {
+        for _ in 0..<seconds * 2 {
+            take(.tick, after: .milliseconds(500))
+            if let wake, wake <= state.now { send(.woken) }
+        }
+    }
+
+    mutating func type(_ text: String) { press(text.map { $0 == "\n" ? .enter : .character($0) }) }
+
+    mutating func press(_ keys: [Key]) { for key in keys { take(.key(key)) } }
+
+    private mutating func take(_ event: ConsoleEvent, after time: Duration = .zero) {
+        for effect in state.update(event, at: state.now + time) {
+            switch effect {
+            case .show(let kinds): send(.show(kinds))
+            case .list(let request): send(.list(request))
+            case .focus(let focus): send(.focus(focus))
+            case .refresh: send(.refresh)
+            default: break
+            }
+        }
+    }
+
+    private mutating func send(_ event: MonitorCore.Event) {
+        var events = [event]
+        while !events.isEmpty {
+            for action in core.apply(events.removeFirst(), at: state.now) {
+                if case .wake(let time) = action { wake = time }
+                guard case .fetch(let request) = action else { continue }
+                asked.append(request.resource)
+                events.append(.finished(request.id, answer(request.resource)))
+            }
+        }
+        take(.monitor(core.state))
+    }
+
+    private func answer(_ resource: Resource) -> Result<MonitorCore.Answer, EndpointError> {
+        switch resource {
+        case .capabilities:
+            var capabilities = EndpointCapabilities(product: .rabbitMQ, version: "4.3.6")
+            (capabilities.countableQueues, capabilities.keepsHistory) = (queues.count, true)
+            return .success(.capabilities(capabilities))
+        case .overview:
+            var overview = Fixture.overview(step: 0)
+            overview.objectTotals.queues = queues.count
+            return .success(.overview(overview))
+        case .nodes: return .success(.nodes(Fixture.nodes))
+        case .vhosts: return .success(.vhosts([VhostInfo(name: "/"), VhostInfo(name: "test")]))
+        case .queues(let request): return Result { () throws(EndpointError) in .queues(try request.page(of: queues)) }
+        case .census(let vhost):
+            let entries = queues.filter { vhost == nil || $0.vhost == vhost }.map {
+                QueueCensus.Entry(
+                    $0.id, type: $0.type, node: $0.node, ready: $0.messagesReady,
+                    unacknowledged: $0.messagesUnacknowledged, consumers: $0.consumers)
+            }
+            return .success(.census(QueueCensus(entries: entries, source: source, missing: missing)))
+        case .rows(let ids):
+            let wanted = Set(ids)
+            let found = queues.filter { wanted.contains($0.id) }
+            return .success(.rows(RowsRead(queues: found, gone: wanted.subtracting(found.map(\.id)))))
+        case .keptSamples: return .success(.keptSamples(kept))
+        default: return .failure(.notFound("this list"))
+        }
+    }
+}
+
+@Test("many queues are counted every 5 s, and only the rows on the screen and some others are read in full")
+func manyQueuesAreCounted() throws {
+    var rig = try CountingRig()
+    #expect(rig.names.prefix(2) == ["q1999", "q1998"] && rig.names.count == 500)
+    #expect(rig.state.lines[3].contains("1–500 of 2,000 queues") && rig.state.lines[3].contains("rates 1.0s old"))
+    #expect(rig.state.lines[3].contains("ready \(Figures.count(1_999_000))"), "of all queues, not of the page")
+    rig.asked = []
+    rig.pass(10)
+    let onScreen = ListLayout(rig.state.size).rowCount
+    #expect(rig.censuses == 2 && rig.pages == 0)
+    #expect(rig.rowsRead.count == 2 * (onScreen + PollingLimits.otherRows))
+    #expect(rig.rowsRead.count { $0 == "q1999" } == 2)
+}
+
+@Test("a broker whose queues fit one page is not counted, until it has more")
+func fewQueuesAreNotCounted() throws {
+    var rig = try CountingRig { $0.queues.removeLast(1_500) }
+    rig.pass(5)
+    #expect(rig.censuses == 0 && rig.rowsRead.isEmpty && rig.state.monitor.counted == nil)
+    rig.queues.append(QueueInfo(vhost: "/", name: "one more"))
+    rig.pass(5)
+    #expect(rig.state.monitor.counted?.census.entries.count == 501)
+}
+
+@Test("a small vhost of a large broker comes as a page with all figures")
+func smallVhostIsNotCounted() throws {
+    var rig = try CountingRig { $0.queues[3].vhost = "test" }
+    rig.type(":vhost test\n")
+    rig.pass(6)
+    #expect(rig.names == ["q3"] && rig.state.monitor.counted == nil)
+}
+
+@Test("order, pages and filters cover all queues without another census")
+func arrangedInTheConsole() throws {
+    var rig = try CountingRig()
+    rig.asked = []
+    rig.type("I")
+    #expect(rig.names.prefix(2) == ["q0", "q1"])
+    rig.type("Gj")
+    #expect(rig.names.first == "q500")
+    rig.type("/~^q1.?7$ ready>150")
+    #expect(rig.state.lines[3].contains("5 of 2,000 match"), "while it is typed")
+    rig.type("\n")
+    #expect(rig.names == ["q157", "q167", "q177", "q187", "q197"])
+    #expect(rig.censuses == 0 && rig.pages == 0)
+}
+
+@Test("a filter on a figure that is not counted asks the broker for a page, after Enter")
+func filterBeyondTheCounts() throws {
+    var rig = try CountingRig()
+    rig.type("/state=running")
+    #expect(rig.pages == 0)
+    rig.type("\n")
+    #expect(rig.pages == 1 && rig.state.monitor.counted == nil && rig.text.contains("500 of this page match"))
+    rig.press([.escape])
+    #expect(rig.state.monitor.counted != nil)
+}
+
+@Test("a row shows no rates until it was read, and is read when the selection rests")
+func rowsAreReadOnTheScreen() throws {
+    var rig = try CountingRig()
+    rig.type("jG")
+    #expect(rig.state.queues.selectedRow?.queue?.messagesReady == 1_500)
+    #expect(rig.state.queues.selectedRow?.queue?.messageStats == nil)
+    rig.pass(1)
+    #expect(rig.state.queues.selectedRow?.queue?.rate(\.publish) == 7)
+}
+
+@Test("problems off the screen are found in turn, and a delay queue is none before or after it was read")
+func problemsOffTheScreen() throws {
+    var rig = try CountingRig { rig in
+        (rig.queues[1_600].consumers, rig.queues[1_601].consumers) = (0, 0)
+        rig.queues[1_601].messageStats = nil
+        rig.queues[1_601].arguments = ["x-message-ttl": .integer(5_000), "x-dead-letter-exchange": .string("later")]
+        rig.queues[1_700] = Fixture.stalled(ready: 1_700)
+    }
+    rig.type("!")
+    #expect(rig.names.isEmpty && rig.text.contains("450 not checked yet"))
+    rig.pass(50)
+    #expect(rig.names == ["payments", "q1600"] && !rig.text.contains("not checked yet"))
+}
+
+@Test("a node without metrics is named, and a question before a purge tells how old its counts may be")
+func missingNode() throws {
+    var rig = try CountingRig { $0.missing = [.init(node: "rabbit@mq-2", reason: "connection refused")] }
+    #expect(rig.state.lines[3].contains("no metrics: ") && rig.state.lines[3].contains("mq-2"))
+    rig.type(" p")
+    #expect(rig.text.contains("31s"))
+    rig.press([.escape, "1"])
+    #expect(rig.text.contains("rabbit@mq-2 gives no metrics (connection refused)"))
+}
+
+@Test("without Prometheus the order is refreshed seldom, and the rows on the screen every 5 s")
+func withoutPrometheus() throws {
+    var rig = try CountingRig(size: Size(columns: 160, rows: 48)) { $0.source = .management(reason: "it is off") }
+    rig.queues[1_998].messagesReady = 9_000
+    rig.pass(6)
+    #expect(rig.censuses == 1 && rig.names.first == "q1998")
+    #expect(rig.state.lines[0].contains("age 7.0s") && rig.state.lines[3].contains("rows 2.0s old"))
+    #expect(rig.text.contains("without Prometheus (it is off)"))
+}
+
+@Test("a command finds a queue beyond the page in its vhost, and refuses a name that two vhosts have")
+func namingBeyondThePage() throws {
+    var rig = try CountingRig { rig in
+        rig.queues[3].vhost = "test"
+        (rig.queues[4].vhost, rig.queues[4].name) = ("test", "q1999")
+    }
+    rig.type(":purge q1999\n")
+    #expect(rig.text.contains("2 vhosts have q1999"))
+    rig.type(":purge q3\n")
+    #expect(rig.state.queues.opened?.id == QueueID(vhost: "test", name: "q3"))
+}
+
+@Test("a deleted queue leaves the list when its row is read")
+func deletedRow() throws {
+    var rig = try CountingRig { $0.source = .management(reason: "it is off") }
+    rig.queues.removeLast()
+    rig.pass(5)
+    #expect(rig.censuses == 1 && rig.names.first == "q1998" && rig.text.contains("of 1,999 queues"))
+}
+
+@Test("looking back shows the page of that time, and keeps no counts of the other queues")
+func lookingBackAtCounts() throws {
+    var rig = try CountingRig()
+    rig.queues[0].messagesReady = 9_000
+    rig.pass(5)
+    #expect(rig.names.first == "q0")
+    rig.type(",")
+    #expect(rig.names.first == "q1999")
+    #expect(rig.state.past.states.allSatisfy { $0.counted?.census.entries.isEmpty == true })
+}
+
+@Test("a chart begins with the samples that the broker keeps, which are requested once")
+func chartsBeginWithKeptSamples() throws {
+    var rig = try CountingRig { rig in
+        rig.queues.removeLast(1_990)
+        rig.kept = [60, 30, 0].map { KeptSample(age: .seconds($0), figures: [.ready: Double(100 + $0)]) }
+    }
+    #expect(!rig.asked.contains { $0.kind == .keptSamples }, "this screen has no chart")
+    rig.press([.enter])
+    let id = QueueID(vhost: "/", name: "q9")
+    #expect(rig.state.monitor.history.queue(id).map(\.ready) == [160, 130, 9], "the console's own sample stays")
+    rig.pass(15)
+    rig.type("1")
+    rig.pass(6)
+    #expect(rig.asked.filter { $0.kind == .keptSamples } == [.keptSamples(.queue(id)), .keptSamples(.overview)])
+    #expect(rig.state.monitor.history.overview.first?.ready == 160)
+}
