@@ -88,7 +88,8 @@ extension RemoteEndpoint: QueueCounting {
                 return .success(try await scraper.census(overview, vhosts: open, only: vhost))
             }
             // LavinMQ does not list its metrics port, and serves the same metrics on the management port.
-            let reading = try await MetricsScraper.read(transport, vhosts: open, only: vhost, node: overview.node)
+            let reading = try await MetricsScraper.read(
+                transport, with: MetricsReader(vhosts: open), only: vhost, node: overview.node)
             return .success(QueueCensus([reading]))
         } catch {
             return .failure(error)

@@ -34,9 +34,6 @@ import Testing
     }
 
     private func purge(_ name: String, at desk: Desk) async throws {
-        try await desk.wait(for: "samples from before the console started") {
-            $0.monitor.history.overview.contains { $0.time < .seconds(-2) }
-        }
         await desk.press(["2", "/"] + "~^say ready=7".map(Key.character) + [.enter])
         try await desk.wait(for: "the row with its counts and its state") { state in
             state.queues.rows.map(\.ref.name) == [name] && state.queues.rows[0].queue?.state != nil
@@ -46,6 +43,11 @@ import Testing
         await desk.press([" ", "p"])
         try await desk.answer { dialog in
             if case .bulk(let bulk) = dialog, bulk.focus == .confirm { .enter } else { .tab }
+        }
+        // Only now: a broker that has just started has no samples yet.
+        await desk.press(["1"])
+        try await desk.wait(for: "samples from before the console started") {
+            $0.monitor.history.overview.contains { $0.time < .seconds(-2) }
         }
     }
 }

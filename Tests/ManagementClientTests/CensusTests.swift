@@ -52,13 +52,21 @@ import Testing
         #expect(entries == [Entry(QueueID(vhost: "/", name: #"a "b" \n"#), ready: 3)])
     }
 
+    @Test("RabbitMQ 3.10 writes names without escapes")
+    func unescaped() {
+        var reader = MetricsReader(vhosts: ["/"], hasEscapes: false)
+        let line = #"rabbitmq_detailed_queue_messages_ready{vhost="/",queue="a"b\new"} 3"# + "\n"
+        Array(line.utf8).withUnsafeBytes { reader.read($0) }
+        #expect(reader.finish(as: nil) == [Entry(QueueID(vhost: "/", name: #"a"b\new"#), ready: 3)])
+    }
+
     @Test("a number that is no count is not provided, and an unreadable reply is not used")
     func badInput() {
         let start = #"rabbitmq_detailed_queue_messages_ready{vhost="/",queue="q"#
         for (number, count) in [("1.0e3", 1_000), ("4 1700000000", 4), ("NaN", nil), ("-1", nil), ("9e18", nil)] {
             #expect(read("\(start)\"} \(number)\n").entries.map(\.ready) == [count])
         }
-        for end in ["", "\\", "\"", "\",", String(repeating: "x", count: 5_000) + "\"} 1"] {
+        for end in ["", #"\b"} 1"#, "\\", "\"", "\",", String(repeating: "x", count: 5_000) + "\"} 1"] {
             #expect(read("\(start)\(end)\n", in: 50).problem == "a line about a queue cannot be read")
         }
         #expect(read("<html></html>\n").problem == "it answers with something else")

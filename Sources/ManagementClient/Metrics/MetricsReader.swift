@@ -26,6 +26,7 @@ struct MetricsReader {
 
     /// Queues of other vhosts are skipped: Prometheus has no login, and reports all.
     private let vhosts: Set<String>
+    private let hasEscapes: Bool
     private var entries: [QueueCensus.Entry] = []
     private var places: [QueueID: Int] = [:]
     /// The entries of queues that the node does not lead.
@@ -36,7 +37,11 @@ struct MetricsReader {
     private var unfinished: [UInt8] = []
     private var hasQueues = false
 
-    init(vhosts: Set<String>) { self.vhosts = vhosts }
+    /// `hasEscapes` is false for RabbitMQ 3.10, which writes names as they are, as LavinMQ 2.9 does.
+    init(vhosts: Set<String>, hasEscapes: Bool = true) {
+        self.vhosts = vhosts
+        self.hasEscapes = hasEscapes
+    }
 
     /// Reads the next piece of the reply.
     mutating func read(_ piece: UnsafeRawBufferPointer) {
@@ -57,7 +62,7 @@ struct MetricsReader {
 
     /// Ends the reply, and returns its queues with `node` as the node of those that it leads.
     mutating func finish(as name: String?) -> [QueueCensus.Entry] {
-        if node == nil, !hasQueues { problem = "it answers with something else" }
+        if problem == nil, node == nil, !hasQueues { problem = "it answers with something else" }
         for place in entries.indices { entries[place].node = name }
         // A node keeps the last counts of a quorum queue for a while after it has lost the lead.
         for place in unled { entries[place] = QueueCensus.Entry(entries[place].id, type: entries[place].type) }
@@ -75,10 +80,10 @@ struct MetricsReader {
     private mutating func read(line: Bytes) {
         if let rest = line.after("rabbitmq_detailed_queue_") {
             guard let (metric, labels) = Self.metric(rest) else { return }
-            take(metric, line.count > Self.longestLine ? nil : Labels(labels))
+            take(metric, line.count > Self.longestLine ? nil : hasEscapes ? Labels(labels) : Labels(vhostFirst: labels))
         } else if let rest = line.after("lavinmq_detailed_queue_") {
             guard let (metric, labels) = Self.metric(rest) else { return }
-            take(metric, line.count > Self.longestLine ? nil : Labels(unescaped: labels))
+            take(metric, line.count > Self.longestLine ? nil : Labels(queueFirst: labels))
         } else if let labels = line.after("rabbitmq_identity_info{") {
             node = Labels(labels)?.node?.text
         }
@@ -199,8 +204,19 @@ private struct Labels {
         count = Self.count(rest.from(1))
     }
 
-    /// Reads `queue="…", vhost="…"} number` of LavinMQ 2.9, which writes names as they are, without escapes.
-    init?(unescaped text: UnsafeRawBufferPointer) {
+    /// Reads `vhost="…",queue="…"} number` of RabbitMQ 3.10, without escapes.
+    init?(vhostFirst text: UnsafeRawBufferPointer) {
+        let separator: StaticString = "\",queue=\""
+        guard let rest = text.after("vhost=\""), let end = rest.lastPlace(of: "\"} "),
+            let middle = (0..<end).first(where: { rest.before(end).from($0).after(separator) != nil })
+        else { return nil }
+        vhost = Value(bytes: rest.before(middle))
+        queue = Value(bytes: rest.before(end).from(middle + separator.utf8CodeUnitCount))
+        count = Self.count(rest.from(end + 2))
+    }
+
+    /// Reads `queue="…", vhost="…"} number` of LavinMQ 2.9, without escapes.
+    init?(queueFirst text: UnsafeRawBufferPointer) {
         let separator: StaticString = "\", vhost=\""
         guard let rest = text.after("queue=\""), let end = rest.lastPlace(of: "\"} "),
             let middle = rest.before(end).lastPlace(of: separator)
@@ -210,13 +226,18 @@ private struct Labels {
         count = Self.count(rest.from(end + 2))
     }
 
-    /// The value up to its closing quotation mark.
+    /// The value up to its closing quotation mark; nil if it has an escape that the format does not know. Then the broker
+    /// writes no escapes, and the name would be read as another name.
     private static func value(_ text: UnsafeRawBufferPointer) -> Value? {
         guard let end = text.place(of: "\"") else { return nil }
         if text.before(end).place(of: "\\") == nil { return Value(bytes: text.before(end)) }
         var place = 0
         while place < text.count, text[place] != UInt8(ascii: "\"") {
-            place += text[place] == UInt8(ascii: "\\") ? 2 : 1
+            if text[place] == UInt8(ascii: "\\") {
+                place += 1
+                guard place < text.count, #"\"n"#.utf8.contains(text[place]) else { return nil }
+            }
+            place += 1
         }
         return place < text.count ? Value(bytes: text.before(place), hasEscapes: true) : nil
     }

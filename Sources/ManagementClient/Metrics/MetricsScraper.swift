@@ -63,9 +63,11 @@ final class MetricsScraper: Sendable {
                     : "enable the plugin rabbitmq_prometheus")
         }
         let nodes = overview.listeningNodes
+        let isRabbitMQ310 = overview.warrenVersion == nil && overview.rabbitmqVersion?.hasPrefix("3.10.") == true
+        let reader = MetricsReader(vhosts: vhosts, hasEscapes: !isRabbitMQ310)
         let results = await withTaskGroup(of: (Int, Result<Reading, Failure>).self) { group in
             for (place, target) in targets.enumerated() {
-                group.addTask { (place, await self.ask(target, among: nodes, vhosts: vhosts, only: vhost)) }
+                group.addTask { (place, await self.ask(target, among: nodes, with: reader, only: vhost)) }
             }
             return await group.reduce(into: []) { $0.append($1) }.sorted { $0.0 < $1.0 }.map(\.1)
         }
@@ -94,7 +96,7 @@ final class MetricsScraper: Sendable {
     }
 
     private func ask(
-        _ target: MetricsAddresses.Target, among nodes: [String], vhosts: Set<String>, only vhost: String?
+        _ target: MetricsAddresses.Target, among nodes: [String], with reader: MetricsReader, only vhost: String?
     ) async -> Result<Reading, Failure> {
         var transports: [Transport]
         switch links.withLock({ $0[target] }) {
@@ -107,7 +109,7 @@ final class MetricsScraper: Sendable {
         var first: Failure?
         for (place, transport) in transports.enumerated() {
             do throws(Failure) {
-                let reading = try await Self.read(transport, vhosts: vhosts, only: vhost)
+                let reading = try await Self.read(transport, with: reader, only: vhost)
                 // A load balancer, a tunnel or a guessed host may lead to another node, or to another broker.
                 let wanted = target.node.map { [$0] } ?? nodes
                 guard wanted.isEmpty || wanted.contains(where: { $0 == reading.node }) else {
@@ -128,9 +130,9 @@ final class MetricsScraper: Sendable {
 
     /// Reads the counts from one address. `node` is the node to assume if the reply names none.
     static func read(
-        _ transport: Transport, vhosts: Set<String>, only vhost: String?, node: String? = nil
+        _ transport: Transport, with reader: MetricsReader, only vhost: String?, node: String? = nil
     ) async throws(Failure) -> Reading {
-        let sink = Sink(vhosts: vhosts)
+        let sink = Sink(reader)
         var request = Transport.Request(
             method: .GET,
             path: "/metrics/detailed?family=queue_coarse_metrics&family=queue_consumer_count"
@@ -155,7 +157,7 @@ final class MetricsScraper: Sendable {
     private final class Sink: Sendable {
         let reader: Mutex<MetricsReader>
 
-        init(vhosts: Set<String>) { reader = Mutex(MetricsReader(vhosts: vhosts)) }
+        init(_ reader: MetricsReader) { self.reader = Mutex(reader) }
     }
 }
 

@@ -133,9 +133,11 @@ enum QueueRows {
 
     /// The sparkline of a queue's depth.
     private static func depth(_ row: ObjectRow, _ state: ConsoleState, width: Int) -> Cell {
+        // A row of a counted list gets its newest point when it is read, after the list.
+        let times = [state.monitor.queues.sampledAt, state.monitor.counted?.readAt[row.ref.id]].compactMap { $0 }
         let values = TimeSeries.buckets(
             state.monitor.history.queue(row.ref.id), time: \.time, value: \.ready,
-            end: state.monitor.queues.sampledAt ?? state.viewedAt, count: width)
+            end: times.max() ?? state.viewedAt, count: width)
         // Leave room above, so that a constant depth does not look like a full queue.
         let highest = values.reduce(0) { max($0, $1 ?? 0) }
         return Cell(Sparkline.text(values, width: width, maximum: highest * 1.3), .depth)
