@@ -55,24 +55,20 @@ actor ClientDirectory {
 
 extension RemoteEndpoint {
     /// The same consumers with the names of their clients.
-    func naming(_ consumers: [ConsumerInfo]) async -> [ConsumerInfo] {
-        let names = await names(for: consumers.compactMap(\.channelDetails?.connectionName))
-        return consumers.map { consumer in
-            var consumer = consumer
-            if let name = consumer.channelDetails?.connectionName.flatMap({ names[$0] }) {
-                consumer.channelDetails?.client = name
-            }
-            return consumer
-        }
-    }
+    func naming(_ consumers: [ConsumerInfo]) async -> [ConsumerInfo] { await naming(consumers, \.channelDetails) }
 
     /// The same channels with the names of their clients.
-    func naming(_ channels: [ChannelInfo]) async -> [ChannelInfo] {
-        let names = await names(for: channels.compactMap(\.connectionName))
-        return channels.map { channel in
-            var channel = channel
-            if let name = channel.connectionName.flatMap({ names[$0] }) { channel.connectionDetails?.client = name }
-            return channel
+    func naming(_ channels: [ChannelInfo]) async -> [ChannelInfo] { await naming(channels, \.connectionDetails) }
+
+    /// The same items with the names of their clients.
+    func naming<Item>(_ items: [Item], _ details: WritableKeyPath<Item, ChannelDetails?>) async -> [Item] {
+        // The `connection_details` of a channel or of a stream's client have the connection's name in `name`.
+        func connection(_ item: Item) -> String? { item[keyPath: details].flatMap { $0.connectionName ?? $0.name } }
+        let names = await names(for: items.compactMap(connection))
+        return items.map { item in
+            var item = item
+            if let name = connection(item).flatMap({ names[$0] }) { item[keyPath: details]?.client = name }
+            return item
         }
     }
 

@@ -11,8 +11,8 @@ extension RemoteEndpoint: StreamInspecting {
             let publishers: [ObjectID: [StreamPublisher]] = try await clients("publishers", scope, \.queue)
         else { return streams }
         for place in streams.indices {
-            streams[place].readers = readers[streams[place].queue.id] ?? []
-            streams[place].publishers = publishers[streams[place].queue.id] ?? []
+            streams[place].readers = await naming(readers[streams[place].queue.id] ?? [], \.connection)
+            streams[place].publishers = await naming(publishers[streams[place].queue.id] ?? [], \.connection)
         }
         return streams
     }

@@ -61,9 +61,9 @@ extension MonitorState {
 
 extension QueueRow {
     /// A listed queue. Counts alone give no findings: a queue without consumers may be a delay queue or a stream.
-    convenience init(listed queue: QueueInfo, _ monitor: MonitorState) {
+    convenience init(listed queue: QueueInfo, _ monitor: MonitorState, replicas: [ReplicaStatus] = []) {
         self.init(
-            queue, seen: monitor.history.queue(queue.id),
+            queue, seen: monitor.history.queue(queue.id), replicas: replicas,
             hasOnlyCounts: queue.state == nil && monitor.hasOnlyCounts(of: queue.id))
     }
 }

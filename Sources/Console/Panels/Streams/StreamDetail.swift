@@ -57,10 +57,11 @@ extension ObjectDetail {
         let rows =
             (readers ?? []).sorted { ($1.lag ?? 0, $0.title) < ($0.lag ?? 0, $1.title) }.map { reader in
                 let note = reader.active == false ? ", waits for its turn" : reader.credits == 0 ? ", no credit" : ""
-                return row(reader.title, reader.offset, reader.lag, reader.connection.address + note, reader.connection)
+                return row(
+                    reader.title, reader.offset, reader.lag, Self.title(reader.connection) + note, reader.connection)
             }
             + (others ?? []).map {
-                row($0.consumerTag, nil, nil, "\($0.channelDetails.address), offset not told", $0.channelDetails)
+                row($0.consumerTag, nil, nil, "\(Self.title($0.channelDetails)), offset not told", $0.channelDetails)
             }
         let heads = Self.columns("NAME", ["OFFSET", "LAG"], "CLIENT")
         lines += [.row(rows.isEmpty ? others == nil ? "Loading …" : "none" : heads, .dim, nil)] + rows
@@ -76,11 +77,13 @@ extension ObjectDetail {
             }
             let refused = publisher.errored.flatMap { $0 > 0 ? ", \(Figures.exact($0)) refused" : nil }
             let text = Self.columns(
-                publisher.reference ?? "(no name)", figures, publisher.connection.address + (refused ?? ""))
+                publisher.reference ?? "(no name)", figures, Self.title(publisher.connection) + (refused ?? ""))
             let link = publisher.connection?.name.map { Link(opens: .connection($0)) }
             lines.append(.row(text, refused == nil ? .text : .warning, link))
         }
     }
+
+    private static func title(_ client: ChannelDetails?) -> String { client?.clientTitle ?? Figures.notProvided }
 
     private static func columns(_ name: String, _ figures: [String], _ note: String) -> String {
         let cells = figures.map { TextWidth.padLeft($0, max(11, $0.count)) }

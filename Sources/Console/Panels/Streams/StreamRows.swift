@@ -84,10 +84,5 @@ extension StreamInfo {
 
 extension StreamReader {
     /// Its name, or else its address.
-    var title: String { properties["name"]?.stringValue ?? connection.address }
-}
-
-extension ChannelDetails? {
-    /// The client's host and port.
-    var address: String { "\(self?.peerHost ?? Figures.notProvided):\(self?.peerPort.map { "\($0)" } ?? "")" }
+    var title: String { properties["name"]?.stringValue ?? connection?.clientTitle ?? Figures.notProvided }
 }
