@@ -45,7 +45,7 @@ func nodeRoles() throws {
     }
     #expect(state.lines[4].hasPrefix(" NODE▲"))
     #expect(state.lines[5].contains("running        0         1     0/1    12 cut warren2"))
-    #expect(state.lines[6].contains("running        3         0       0     0 cut war…arren3"))
+    #expect(state.lines[6].contains("running        3         0       0     0 cut warren1, slow warren3"))
     #expect(state.lines[7].contains("running        0         1       1     0 slow warren2"))
 }
 

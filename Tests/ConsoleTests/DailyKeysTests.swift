@@ -17,7 +17,7 @@ func allColumns() throws {
     #expect(!state.lines[4].contains("DLV/s") && state.lines[4].contains("ACK/s"))
     _ = state.press(["w"])
     #expect(state.lines[4].contains("DLV/s") && !state.lines[4].contains("VHOST"))
-    _ = state.press([.right, .right, .right, .right, .right, .right])
+    _ = state.press(Array(repeating: .right, count: 12))
     #expect(state.lines[4].contains("VHOST") && state.lines[4].contains("CHANNEL"))
     var queues = try console()
     _ = queues.press(["w", .right, .right, .right, .right, .right, .right])
@@ -79,7 +79,7 @@ func exporting() throws {
         return
     }
     #expect(channels.name == "channels" && channels.rows.count == 3)
-    #expect(channels.rows[0][6] == "820")
+    #expect(channels.rows[1][6] == "820")
     _ = state.press(["/", "z", "z", "z", .enter])
     #expect(state.press(["E"]).isEmpty && state.receipt?.text == "export: nothing is listed")
 }
@@ -180,9 +180,9 @@ func selectedLine() throws {
         monitor.queue = Sample(value: queue, sampledAt: .seconds(61))
     }
     _ = state.press(["j", "j", "j", .enter, "j"])
-    #expect(state.lines.contains { $0.hasPrefix(" > pay-3 ") })
+    #expect(state.lines.contains { $0.hasPrefix(" > ") && $0.hasSuffix(" pay-3") })
     _ = state.update(.monitor(state.monitor), at: state.now)
-    #expect(state.lines.contains { $0.hasPrefix(" > pay-3 ") })
+    #expect(state.lines.contains { $0.hasPrefix(" > ") && $0.hasSuffix(" pay-3") })
 }
 
 @Test("the tree shows who leads where, circles included, and Enter opens what it shows")

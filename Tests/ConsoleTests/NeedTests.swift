@@ -111,10 +111,10 @@ private let impossible = [
         "clear a policy with management alone", .clearPolicy, "needs the tag policymaker", after: ["8"],
         broker(.rabbitMQ, "4.3.6", [.management])),
     Impossible(
-        "close another user's connection", .closeConnection, "the connection belongs to orders", after: ["4"],
+        "close another user's connection", .closeConnection, "the connection belongs to orders", after: ["4", "j"],
         broker(.rabbitMQ, "4.3.6", [.monitoring])),
     Impossible(
-        "close another user's channel", .closeConnection, "the connection belongs to orders", after: ["5"],
+        "close another user's channel", .closeConnection, "the connection belongs to orders", after: ["5", "j"],
         broker(.rabbitMQ, "4.3.6", [.monitoring])),
 ]
 

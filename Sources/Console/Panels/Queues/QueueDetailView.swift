@@ -116,8 +116,8 @@ enum QueueDetailView {
                 let title = isOpen ? "[\(pane.title(state))]" : " \(pane.title(state)) "
                 pen += canvas.put(title, isOpen ? .header : .dim, column: pen, row: rows.lowerBound) + 1
             }
-            let key = "\(state.keyName(of: .nextPane)): next section"
-            if !state.isSnapshot, pen + TextWidth.of(key) < width {
+            let hints = ["next section", "next"].map { "\(state.keyName(of: .nextPane)): \($0)" }
+            if !state.isSnapshot, let key = hints.first(where: { pen + TextWidth.of($0) <= width }) {
                 canvas.put(key, .dim, endingAt: canvas.size.columns - 1, row: rows.lowerBound)
             }
             drawLines(state.queuePane, state, in: area(1, rows, width), &canvas)
