@@ -1,4 +1,5 @@
 import Foundation
+import Management
 import Terminal
 import Testing
 
@@ -99,4 +100,17 @@ func helpAndFooterAreDerived() throws {
 func narrowFooter() throws {
     let state = try Fixture.console(columns: 40, rows: 10)
     #expect(state.lines[9].hasSuffix("? help  q quit"))
+}
+
+@Test("o lists the panels, and a menu also takes the keys that it shows")
+func panelMenu() throws {
+    var state = try Fixture.console(monitor: Fixture.objects())
+    _ = state.press(["o", .enter])
+    #expect(state.panel == .users && state.lines[1].hasSuffix("o[Users]"))
+    _ = state.press(["o", "2", "a", "p"])
+    guard case .confirm(let confirmation)? = state.dialog else {
+        Issue.record("the key of the menu did nothing")
+        return
+    }
+    #expect(confirmation.mutation == .purgeQueue(QueueID(vhost: "/", name: "invoices")))
 }

@@ -91,8 +91,8 @@ func members() throws {
     let effects = state.press([.enter, .tab, .tab])
     #expect(effects.contains(.open(.quorumQueue(QueueID(vhost: "/", name: "orders.eu")))))
     let lines = state.lines.map { $0.split(separator: " ").joined(separator: " ") }
-    #expect(lines.contains { $0.contains("[MEMBERS 3]") })
-    #expect(lines.contains("MEMBER ROLE TERM LOG WRITTEN COMMIT APPLIED SNAPSHOT"))
+    #expect(lines.contains { $0.contains("MEMBERS 3") })
+    #expect(lines.contains { $0.contains("MEMBER ROLE TERM LOG WRITTEN COMMIT APPLIED SNAPSHOT") })
     #expect(lines.contains { $0.hasSuffix("warren1 follower 8 24800 24800 24799 24799 –") })
     #expect(lines.contains("warren2 LEADER 8 24812 24812 24810 24810 –"))
 }
@@ -114,9 +114,9 @@ func mirrored() throws {
     let row = try #require(state.queues.rows.firstIndex { $0.ref.name == "payments" })
     _ = state.press([Key](repeating: "j", count: row) + [.enter, .tab, .tab])
     let text = state.lines.joined(separator: "\n")
-    #expect(text.contains("warren2              LEADER"))
-    #expect(text.contains("warren1              mirror, NOT in sync"))
-    #expect(text.contains("warren3              mirror, in sync"))
+    #expect(text.contains("warren2 LEADER"))
+    #expect(text.contains("warren1 mirror, NOT in sync"))
+    #expect(text.contains("warren3 mirror, in sync"))
     #expect(text.contains("Mirrored classic queues are deprecated: use a quorum queue."))
 }
 

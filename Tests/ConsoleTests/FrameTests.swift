@@ -117,7 +117,7 @@ func detail() throws {
     #expect(lines[4] == " state running  ready 211  unacked 10/10!  consumers 1  bytes –  memory 140k")
     #expect(lines[5] == " messages  ━ ready 211  ━ unacked 10     per second  ━ in 2.0  ━ delivered 0")
     #expect(lines.contains("   CLIENT              PREF ACK USER TAG"))
-    #expect(lines.contains("   10.0.4.17:50112 (1) 10   yes pay  pay-2"))
+    #expect(lines.contains("   10.0.4.17:50112 (1)   10 yes pay  pay-2"))
     #expect(lines[23].contains("esc back"))
     _ = state.press([.escape])
     #expect(state.place == .panel(.queues))

@@ -10,6 +10,11 @@ private func monitorWithLongNames() -> MonitorState {
     var monitor = Screens.monitor()
     let client = "order-taker-deployment-7f9c6d5b48-x2kqp"
     func rename(_ queue: inout QueueInfo) {
+        if queue.type == "quorum" {
+            queue.members = Fixture.nodes.map(\.name)
+            queue.deliveryLimit = 20
+            queue.consumerDetails = Fixture.stalled(ready: 1).consumerDetails
+        }
         queue.arguments["x-dead-letter-routing-key"] = "payments.failed.after.the.third.attempt.eu"
         for place in (queue.consumerDetails ?? []).indices {
             queue.consumerDetails?[place].consumerTag = "amq.ctag-Zk3v0Qm8TqJ1aWc5xY7bHg"
@@ -46,7 +51,14 @@ extension ConsoleState {
 func largerScreenShowsMore(size: Size) throws {
     // These only tell how to reach what a small screen hides.
     let hints: Set<Substring> = ["tab:", "next", "section", "more", "and"]
-    for screen in Screens.all {
+    // Every section of a quorum queue and of a classic one.
+    let sections = [1, 3].flatMap { row in
+        QueuePane.allCases.indices.map { tabs in
+            let keys: [Key] = Array(repeating: "j", count: row) + [.enter] + Array(repeating: .tab, count: tabs)
+            return (name: "queue \(row), section \(tabs)", panel: Panel.queues, keys: keys)
+        }
+    }
+    for screen in Screens.all + sections {
         let states = try [Size(columns: 80, rows: 24), size].map { size in
             var state = try Fixture.console(
                 columns: size.columns, rows: size.rows, monitor: monitorWithLongNames(), panel: screen.panel)

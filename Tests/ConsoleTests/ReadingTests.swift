@@ -150,7 +150,7 @@ struct ReadingTests {
         let words = state.lines.map { $0.split(separator: " ").joined(separator: " ") }
         for line in [
             "last committed offset about 129 (first offset + messages)", "billing 101 28 10.0.4.9:41450, no credit",
-            "members rabbit@mq-1 (leader), rabbit@mq-2 (down)", "importer 30 29 10.0.4.9:41450, 1 refused",
+            "members rabbit@mq-1 (leader)", "rabbit@mq-2 (down)", "importer 30 29 10.0.4.9:41450, 1 refused",
         ] {
             #expect(words.contains(line))
         }

@@ -124,19 +124,26 @@ extension ConsoleState {
         case .pageDown: menu.go(to: menu.cursor + 10)
         case .home, "g": menu.go(to: 0)
         case .end, "G": menu.go(to: menu.actions.count)
-        case .enter:
-            // The action is about the row that the user sees selected, so the rows move only afterwards.
-            dialog = nil
-            let effects = menu.actions.indices.contains(menu.cursor) ? perform(menu.actions[menu.cursor]) : []
-            updateRows()
-            return effects
+        case .enter: return run(chosen: menu.actions[menu.cursor])
         case .escape, "q", .control("c"):
             closeDialog()
             return []
-        default: break
+        default:
+            // The menu shows a key beside each entry.
+            guard let action = menu.actions.first(where: { settings.keys.keys(of: $0).contains(key) }) else { break }
+            return run(chosen: action)
         }
         dialog = .actions(menu)
         return []
+    }
+
+    /// Closes a menu and runs its action. The action is about the row that the user sees selected, so the rows move only
+    /// afterwards.
+    private mutating func run(chosen action: Action) -> [Effect] {
+        dialog = nil
+        let effects = perform(action)
+        updateRows()
+        return effects
     }
 
     private mutating func press(_ key: Key, in menu: VhostMenu) -> [Effect] {

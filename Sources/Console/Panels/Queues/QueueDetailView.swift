@@ -90,84 +90,50 @@ enum QueueDetailView {
 
     // MARK: Panes
 
-    /// From this width on all parts stand side by side.
-    private static let wideScreen = 150
-
-    /// How many lines of a part are on the screen.
+    /// How many lines of the open part are on the screen.
     static func paneRows(_ state: ConsoleState) -> Int {
         let body = ChromeLayout(state.size).body
         let words = body.count >= 12 ? wordRows : 1
         let rows = body.count - 2 - words - chartHeight(body)
-        return max(1, rows / grid(state, rows: rows).count - 1)
+        let area = Rect(column: 1, row: 0, columns: state.size.columns - 2, rows: rows)
+        return max(1, (PaneGrid(state, in: area)?.areas[state.queuePane] ?? area).rows - 1)
     }
 
     /// How many rows the charts take.
     private static func chartHeight(_ body: Range<Int>) -> Int {
         guard body.count >= 14 else { return 0 }
-        return min(body.count >= 24 ? body.count / 2 : chartRows, 16)
+        return max(chartRows, min(body.count / 3 + 1, 16))
     }
 
     private static func drawPanes(_ state: ConsoleState, rows: Range<Int>, _ canvas: inout Canvas) {
-        let width = canvas.size.columns - 2
-        guard canvas.size.columns >= wideScreen else {
-            var pen = 1
-            for pane in QueuePane.allCases {
-                let isOpen = pane == state.queuePane
-                let title = isOpen ? "[\(pane.title(state))]" : " \(pane.title(state)) "
-                pen += canvas.put(title, isOpen ? .header : .dim, column: pen, row: rows.lowerBound) + 1
-            }
-            let hints = ["next section", "next"].map { "\(state.keyName(of: .nextPane)): \($0)" }
-            if !state.isSnapshot, let key = hints.first(where: { pen + TextWidth.of($0) <= width }) {
-                canvas.put(key, .dim, endingAt: canvas.size.columns - 1, row: rows.lowerBound)
-            }
-            drawLines(state.queuePane, state, in: area(1, rows, width), &canvas)
-            return
+        let whole = Rect(column: 1, row: rows.lowerBound, columns: canvas.size.columns - 2, rows: rows.count)
+        guard let grid = PaneGrid(state, in: whole) else {
+            drawTabs(state, row: whole.row, &canvas)
+            return drawLines(state.queuePane, state, in: belowTitle(whole), &canvas)
         }
-        let grid = grid(state, rows: rows.count)
-        let height = rows.count / grid.count
-        for (line, panes) in grid.enumerated() {
-            let rows = rows.lowerBound + line * height..<rows.lowerBound + (line + 1) * height
-            var pen = 1
-            for (pane, columns) in zip(panes, shares(panes, state, of: width)) {
-                let isOpen = pane == state.queuePane
-                canvas.put(pane.title(state), isOpen ? .title : .header, column: pen, row: rows.lowerBound)
-                drawLines(pane, state, in: area(pen, rows, columns - 2), &canvas)
-                pen += columns
-            }
+        for pane in QueuePane.allCases {
+            guard let area = grid.areas[pane] else { continue }
+            let role: ThemeRole = pane == state.queuePane ? .title : .header
+            canvas.put(pane.title(state), role, column: area.column, row: area.row)
+            drawLines(pane, state, in: belowTitle(area), &canvas)
         }
     }
 
-    /// Minimum height of a part in two rows of parts: if there is less room, the parts stay side by side and are cut.
-    private static let leastRows = 6
-
-    /// All parts side by side, or in two rows if they are too wide for one and there is room.
-    private static func grid(_ state: ConsoleState, rows: Int) -> [[QueuePane]] {
-        let panes = QueuePane.allCases
-        let fits = panes.reduce(0) { $0 + width($1, state) } <= state.size.columns - 2
-        guard state.size.columns >= wideScreen, !fits, rows >= 2 * leastRows else { return [panes] }
-        return [[.consumers, .bindings, .messages], [.members, .settings]]
-    }
-
-    /// The width of a part, with the space after it.
-    private static func width(_ pane: QueuePane, _ state: ConsoleState) -> Int {
-        let lines = QueuePane.lines(pane, state).map { ObjectDetailView.width($0) }
-        return max(lines.max() ?? 0, TextWidth.of(pane.title(state))) + 4
-    }
-
-    /// The width of each part: its full width if possible. If the parts are too wide together, the widest ones share
-    /// what the others leave.
-    private static func shares(_ panes: [QueuePane], _ state: ConsoleState, of width: Int) -> [Int] {
-        var shares = panes.map { Self.width($0, state) }
-        var left = width
-        for (count, place) in shares.indices.sorted(by: { shares[$0] < shares[$1] }).enumerated() {
-            shares[place] = min(shares[place], left / (shares.count - count))
-            left -= shares[place]
+    private static func drawTabs(_ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
+        var pen = 1
+        for pane in QueuePane.allCases {
+            let isOpen = pane == state.queuePane
+            let title = isOpen ? "[\(pane.title(state))]" : " \(pane.title(state)) "
+            pen += canvas.put(title, isOpen ? .header : .dim, column: pen, row: row) + 1
         }
-        return shares.map { $0 + left / shares.count }
+        let hints = ["next section", "next"].map { "\(state.keyName(of: .nextPane)): \($0)" }
+        if !state.isSnapshot, let hint = hints.first(where: { pen + TextWidth.of($0) < canvas.size.columns }) {
+            canvas.put(hint, .dim, endingAt: canvas.size.columns - 1, row: row)
+        }
     }
 
-    private static func area(_ column: Int, _ rows: Range<Int>, _ width: Int) -> Rect {
-        Rect(column: column, row: rows.lowerBound + 1, columns: width, rows: rows.count - 1)
+    private static func belowTitle(_ area: Rect) -> Rect {
+        Rect(column: area.column, row: area.row + 1, columns: area.columns, rows: area.rows - 1)
     }
 
     private static func drawLines(

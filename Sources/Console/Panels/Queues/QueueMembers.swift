@@ -34,21 +34,20 @@ struct QueueMembers {
     }
 
     private var memberLines: [ObjectDetail.Line] {
-        let heads = ObjectDetail.Line.row(Self.cells("MEMBER", "ROLE", []), .dim, nil)
-        return [heads]
-            + nodes.map { node in
+        table(
+            ["MEMBER", "ROLE"],
+            nodes.map { node in
                 let isOnline = queue.online?.contains(node) ?? true
                 let role = node == queue.leader ? "LEADER" : "follower"
-                return .row(
-                    Self.cells(node, isOnline ? role : "down", []), isOnline ? .text : .critical, link(node))
-            }
+                return ([node, isOnline ? role : "down"], isOnline ? .text : .critical)
+            })
     }
 
     private func replicaLines(_ replicas: [ReplicaStatus]) -> [ObjectDetail.Line] {
-        let heads = ["TERM", "LOG", "WRITTEN", "COMMIT", "APPLIED", "SNAPSHOT"]
         let lagging = MemberLag.all(replicas).map(\.node)
-        return [.row(Self.cells("MEMBER", "ROLE", heads), .dim, nil)]
-            + replicas.map { replica in
+        return table(
+            ["MEMBER", "ROLE", "TERM", "LOG", "WRITTEN", "COMMIT", "APPLIED", "SNAPSHOT"],
+            replicas.map { replica in
                 let role = replica.state == "leader" ? "LEADER" : replica.state ?? Figures.notProvided
                 let isOnline = queue.online?.contains(replica.node) ?? true
                 let isBehind = lagging.contains(replica.node)
@@ -56,21 +55,27 @@ struct QueueMembers {
                     replica.term, replica.lastLogIndex, replica.lastWritten, replica.commitIndex, replica.lastApplied,
                     replica.snapshotIndex,
                 ].map { $0.map(Self.whole) ?? Figures.notProvided }
-                return .row(
-                    Self.cells(replica.node, isOnline ? role : "down", figures),
-                    !isOnline ? .critical : isBehind ? .warning : .text, link(replica.node))
-            }
+                return (
+                    [replica.node, isOnline ? role : "down"] + figures,
+                    !isOnline ? .critical : isBehind ? .warning : .text
+                )
+            })
     }
 
     private var mirrorLines: [ObjectDetail.Line] {
-        [.row(Self.cells("NODE", "ROLE", []), .dim, nil)]
-            + nodes.map { node in
-                if node == queue.node { return .row(Self.cells(node, "LEADER", []), .text, link(node)) }
+        table(
+            ["NODE", "ROLE"],
+            nodes.map { node in
+                if node == queue.node { return ([node, "LEADER"], .text) }
                 let isInSync = queue.synchronisedMirrors?.contains(node) == true
-                return .row(
-                    Self.cells(node, isInSync ? "mirror, in sync" : "mirror, NOT in sync", []),
-                    isInSync ? .text : .warning, link(node))
-            } + [.empty, .row(QueueFinding.mirrored.sentence, .warning, nil)]
+                return ([node, isInSync ? "mirror, in sync" : "mirror, NOT in sync"], isInSync ? .text : .warning)
+            }) + [.empty, .row(QueueFinding.mirrored.sentence, .warning, nil)]
+    }
+
+    /// Heads and rows. A row begins with a node, which it opens; figures follow its role.
+    private func table(_ heads: [String], _ rows: [(cells: [String], role: ThemeRole)]) -> [ObjectDetail.Line] {
+        let texts = TextTable.lines([heads] + rows.map(\.cells), figures: 2..<heads.count, widest: 20)
+        return [.row(texts[0], .dim, nil)] + zip(texts.dropFirst(), rows).map { .row($0, $1.role, link($1.cells[0])) }
     }
 
     private func link(_ node: String) -> ObjectDetail.Link { ObjectDetail.Link(opens: .node(node)) }
@@ -78,11 +83,5 @@ struct QueueMembers {
     /// A log index with all its digits, up to nine, so that members can be compared.
     private static func whole(_ index: Int) -> String {
         index.magnitude < 1_000_000_000 ? "\(index)" : Figures.count(index)
-    }
-
-    private static func cells(_ node: String, _ role: String, _ figures: [String]) -> String {
-        let name = TextWidth.padRight(TextWidth.cutMiddle(node, 20), 20)
-        if figures.isEmpty { return "\(name) \(role)" }
-        return "\(name) \(TextWidth.padRight(role, 9))" + figures.map { " " + TextWidth.padLeft($0, 9) }.joined()
     }
 }

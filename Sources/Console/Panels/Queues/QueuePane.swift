@@ -61,17 +61,10 @@ enum QueuePane: String, CaseIterable, Sendable {
         return detail
     }
 
-    /// The table of consumers. Its columns are as wide as their longest text, up to a limit.
     private static func table(_ consumers: [ConsumerInfo]) -> [ObjectDetail.Line] {
         let rows = [["CLIENT", "PREF", "ACK", "USER", "TAG"]] + consumers.map(cells)
-        let widths = [32, 5, 4, 10, 40].enumerated().map { place, most in
-            min(most, rows.map { TextWidth.of($0[place]) }.max() ?? 0)
-        }
         let links = [nil] + consumers.map { $0.channelDetails?.name.map { ObjectDetail.Link(opens: .channel($0)) } }
-        return rows.enumerated().map { row, cells in
-            let padded = zip(cells, widths).map { TextWidth.padRight(TextWidth.cutMiddle($0, $1), $1) }
-            return .row(padded.joined(separator: " "), row == 0 ? .dim : .text, links[row])
-        }
+        return TextTable.lines(rows, figures: 1..<2).enumerated().map { .row($1, $0 == 0 ? .dim : .text, links[$0]) }
     }
 
     private static func cells(_ consumer: ConsumerInfo) -> [String] {

@@ -13,7 +13,7 @@ extension ObjectDetail {
         addOffsets(stream, first, state)
         add("segments", stream.segments.map(Figures.exact))
         add("retention", stream.retention ?? "none")
-        add("members", Self.members(stream), stream.downMembers.isEmpty ? .text : .warning)
+        addMembers(stream)
         // The plugin's readers are among the queue's consumers too, with a channel that has no name.
         addReaders(
             stream.readers, others: consumers?.filter { stream.readers == nil || $0.channelDetails?.name != nil })
@@ -25,11 +25,13 @@ extension ObjectDetail {
         lines += [.empty, .row("→ the queue, with bindings and rates", .text, Link(opens: .queue(queue.id)))]
     }
 
-    private static func members(_ stream: StreamInfo) -> String? {
-        stream.queue.members?.map { node in
-            if stream.downMembers.contains(node) { return "\(node) (down)" }
-            return node == stream.queue.leader ?? stream.queue.node ? "\(node) (leader)" : node
-        }.joined(separator: ", ")
+    private mutating func addMembers(_ stream: StreamInfo) {
+        guard let members = stream.queue.members else { return add("members", String?.none) }
+        for (place, node) in members.enumerated() {
+            let isDown = stream.downMembers.contains(node)
+            let note = isDown ? " (down)" : node == stream.queue.leader ?? stream.queue.node ? " (leader)" : ""
+            add(place == 0 ? "members" : "", node + note, isDown ? .warning : .text)
+        }
     }
 
     private mutating func addOffsets(_ stream: StreamInfo, _ first: FirstOffset?, _ state: ConsoleState) {
