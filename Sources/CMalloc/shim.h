@@ -8,7 +8,9 @@
 
 static inline void warren_limit_arenas(int arenas) { mallopt(M_ARENA_MAX, arenas); }
 static inline void warren_trim_above(int bytes) { mallopt(M_TRIM_THRESHOLD, bytes); }
+static inline void warren_map_above(int bytes) { mallopt(M_MMAP_THRESHOLD, bytes); }
 #else
 static inline void warren_limit_arenas(int arenas) { (void)arenas; }
 static inline void warren_trim_above(int bytes) { (void)bytes; }
+static inline void warren_map_above(int bytes) { (void)bytes; }
 #endif

@@ -40,7 +40,7 @@ extension RemoteEndpoint: QueueCounting {
     }
 
     private func listCounts(vhost: String?) async throws(EndpointError) -> [QueueCensus.Entry] {
-        let columns = "vhost,name,type,node,messages_ready,messages_unacknowledged,consumers"
+        let columns = "vhost,name,type,node,messages,messages_ready,messages_unacknowledged,consumers"
         let rows: [CountedRow] = try await get(
             QueuePageRequest(vhost: vhost).scope + "?columns=" + columns, Self.scope(vhost) ?? "the list of queues",
             tag: "management")
@@ -103,10 +103,10 @@ extension QueueCensus {
 
 /// A queue in the list with a few columns. As in ``QueueInfo``, a figure of another type is "not provided".
 private struct CountedRow: Decodable {
-    let entry: QueueCensus.Entry
+    private(set) var entry: QueueCensus.Entry
 
     private enum CodingKeys: String, CodingKey {
-        case vhost, name, type, node, consumers
+        case vhost, name, type, node, consumers, messages
         case ready = "messages_ready"
         case unacknowledged = "messages_unacknowledged"
     }
@@ -121,5 +121,6 @@ private struct CountedRow: Decodable {
                 name: try fields.decode(String.self, forKey: .name)),
             type: text(.type), node: text(.node), ready: count(.ready), unacknowledged: count(.unacknowledged),
             consumers: count(.consumers))
+        entry.total = count(.messages)
     }
 }

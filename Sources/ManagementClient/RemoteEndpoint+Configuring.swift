@@ -98,6 +98,10 @@ extension RemoteEndpoint: Configuring {
             case .tracing:
                 let body = VhostBody(try await metadata(of: id.vhost), tracing: false)
                 try await change(.PUT, id.path, id.description, body: body)
+            // With an empty last part the path means all topic permissions of the user.
+            case .topicPermission where id.detail == "":
+                throw .notBegun(
+                    "the change", reason: "the management API cannot name the default exchange here; use rabbitmqctl")
             case .userLimit where id.detail == nil, .vhostLimit where id.detail == nil:
                 let limits = try await settings([id.kind], vhost: nil, name: id.name).map(\.id)
                 try await clear(limits.filter { $0.vhost == id.vhost })

@@ -100,7 +100,8 @@ struct Transport: Sendable {
     private func exchange(_ request: Request, _ authorization: String?) async throws(EndpointError) -> Reply {
         let loop = pool.eventLoop
         let exchange = HTTPExchange(
-            head: head(of: request, authorization), body: request.body, largestReply: limits.largestReply, sink: request.sink,
+            head: head(of: request, authorization), body: request.body, largestReply: limits.largestReply,
+            sink: request.sink,
             reply: loop.makePromise())
         let timer = loop.scheduleTask(in: TimeAmount(limits.requestTimeout)) {
             exchange.reply.fail(ExchangeError.timedOut)

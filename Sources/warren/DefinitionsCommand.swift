@@ -47,28 +47,33 @@ struct DefinitionsCommand: ParsableCommand {
 
     struct Import: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the differences, and with --yes send them. Nothing is deleted.",
+            abstract: "List the differences, and with --yes send them. No definition is deleted.",
             discussion: "The exit code is 1 if the broker lacks something of the source afterwards.")
 
         @OptionGroup var remote: EndpointOptions
         @OptionGroup var source: SourceOptions
         @Flag(help: "Send the differences.") var yes = false
+        @Option(
+            help: ArgumentHelp(
+                "The name of the context or host, if the broker is locked: one on another machine is.",
+                valueName: "name"))
+        var unlock: String?
 
         func run() async throws {
-            try await remote.withEndpoint { endpoint, context in
-                if yes, let context, context.isReadOnly {
-                    throw Failure("the context \(context.name) is read-only", .notPermitted)
-                }
+            try await remote.withEndpoint { endpoint, target in
+                if yes { try checkAllowed(target) }
                 let request = try await source.request()
                 var comparison = try await request.compare(with: endpoint)
                 Main.standardOutput(comparison.lines.joined(separator: "\n"))
-                if let warning = comparison.loginWarning { Main.standardError("warren: \(warning.visible)") }
+                for case let warning? in [comparison.loginWarning, comparison.messageWarning] {
+                    Main.standardError("warren: \(warning.visible)")
+                }
                 if comparison.sentCount > 0 {
                     guard yes else { throw Failure("nothing was sent; --yes imports", .no) }
                     try await send(comparison, to: endpoint)
                     // The broker may refuse the login that has just changed.
                     guard comparison.loginWarning == nil else { return print("Imported.") }
-                    comparison = try await request.compare(with: endpoint)
+                    comparison = try await request.afterImport.compare(with: endpoint)
                     Main.standardOutput("Imported. Compared again: \(comparison.summary).")
                 }
                 let missing = comparison.sentCount + comparison.blockedCount
@@ -76,11 +81,24 @@ struct DefinitionsCommand: ParsableCommand {
             }
         }
 
+        private func checkAllowed(_ target: RemoteTarget) throws {
+            if let context = target.context, context.isReadOnly {
+                throw Failure("the context \(context.name) is read-only", .notPermitted)
+            }
+            let lock = target.lock
+            if lock.isClosed(at: .zero), unlock != lock.name {
+                throw Failure("\(lock.name) is locked; add --unlock \(lock.name)", .notPermitted)
+            }
+        }
+
         private func send(_ comparison: DefinitionsComparison, to endpoint: RemoteEndpoint) async throws {
-            do throws(EndpointError) {
-                try await comparison.send(to: endpoint)
-            } catch {
+            do {
+                try await comparison.send(
+                    to: endpoint, log: .standard(environment: ProcessInfo.processInfo.environment))
+            } catch let error as EndpointError {
                 throw Failure("\(error.message); a part may be there, and diff shows the rest", error.failure.status)
+            } catch {
+                throw Failure("the action log: \(error.localizedDescription); diff shows what was sent", .ioError)
             }
         }
     }
@@ -103,6 +121,9 @@ struct DefinitionsCommand: ParsableCommand {
 
         func validate() throws {
             if (file == nil) == (from == nil) { throw ValidationError("name a file, or another broker with --from") }
+            if from?.contains("@") == true {
+                throw ValidationError("--from takes no login; set WARREN_FROM_USER and WARREN_FROM_PASSWORD")
+            }
         }
 
         func request() async throws(EndpointError) -> DefinitionsComparison.Request {
@@ -120,13 +141,14 @@ struct DefinitionsCommand: ParsableCommand {
 
 extension EndpointOptions {
     /// Runs some work on the first endpoint that answers, and closes all afterwards.
-    fileprivate func withEndpoint<Value>(_ work: (RemoteEndpoint, Context?) async throws -> Value) async throws -> Value
+    fileprivate func withEndpoint<Value>(_ work: (RemoteEndpoint, RemoteTarget) async throws -> Value) async throws
+        -> Value
     {
         guard let target = try target() else {
             throw Failure("definitions needs --connect URL or --context NAME", .usage)
         }
         let result = await Result {
-            try await work(target.endpoints[RemoteEndpoint.firstOverview(of: target.endpoints).place], target.context)
+            try await work(target.endpoints[RemoteEndpoint.firstOverview(of: target.endpoints).place], target)
         }
         for endpoint in target.endpoints { await endpoint.shutdown() }
         do {

@@ -43,6 +43,8 @@ enum Main {
     private static func keepMemorySmall() {
         warren_limit_arenas(2)
         warren_trim_above(128 << 10)
+        // A page of 500 queues is copied at each answer. Mapping fresh memory for every copy took a tenth of the CPU.
+        warren_map_above(640 << 10)
     }
 
     private static func waitInDispatch(_ ended: DispatchSemaphore) {

@@ -123,6 +123,25 @@ private struct Shop {
         try await desk.answer { _ in .enter }
         let after = try diff()
         #expect(after.status == 0 && after.output.hasPrefix("No differences"), "\(after.output)")
+        try importByScript(in: folder.path)
         withExtendedLifetime(folder) {}
+    }
+
+    /// A script needs the name of a locked context, and its import is in the action log.
+    private func importByScript(in folder: String) throws {
+        try FileManager.default.createDirectory(atPath: folder + "/warren", withIntermediateDirectories: true)
+        try Data("contexts: {live: {url: '\(address)', locked: true}}".utf8).write(
+            to: URL(filePath: folder + "/warren/config.yaml"))
+        try Data(#"{"queues": [{"vhost": "shop", "name": "scripted", "durable": true}]}"#.utf8).write(
+            to: URL(filePath: folder + "/one.json"))
+        let command = [Repository.warren, "definitions", "import", "--context", "live", "--yes", folder + "/one.json"]
+        let environment = ["XDG_CONFIG_HOME": folder, "XDG_STATE_HOME": folder]
+        let refused = try TestSupport.Command.run(command, environment: environment)
+        #expect(refused.status == 77 && refused.errors.contains("live is locked; add --unlock live"))
+        #expect(
+            try TestSupport.Command.output(command + ["--unlock", "live"], environment: environment).contains(
+                "Imported."))
+        let log = try String(contentsOfFile: folder + "/warren/actions.jsonl", encoding: .utf8).split(separator: "\n")
+        #expect(log.count == 2 && log.last?.contains(#""outcome":"accepted""#) == true)
     }
 }

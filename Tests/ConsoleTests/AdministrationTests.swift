@@ -133,6 +133,8 @@ struct AdministrationTests {
             ("amqp://u:p@h:5672/v", "amqp://u:***@h:5672/v"), ("amqp://h:5672", "amqp://h:5672"),
             ("amqp://u:p@s/s@h amqps://a:b@c", "amqp://u:***@h amqps://a:***@c"), ("amqp://u@h", "amqp://u@h"),
             ("amqps://h?password=p&verify=x", "amqps://h?password=***&verify=x"),
+            ("host=h Password=a=b port=1", "host=h Password=*** port=1"),
+            ("https://h?token=t&client_secret=s&n=1", "https://h?token=***&client_secret=***&n=1"),
         ])
     func hidden(text: String, shown: String) {
         #expect(text.hidingPasswords == shown && shown.hidingPasswords == shown)

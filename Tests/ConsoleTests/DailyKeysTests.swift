@@ -295,3 +295,30 @@ func pastIsBounded() throws {
     #expect(past.states.reduce(0) { $0 + ($1.queues.value?.items.count ?? 0) } <= Past.rowLimit)
     #expect(past.states.last?.overview.sampledAt == .seconds(1_049))
 }
+
+@Test("one step in an open exchange selects its first binding, and x also unbinds in an open queue")
+func reachingBindings() throws {
+    let binding = BindingInfo(vhost: "/", source: "orders", destination: "invoices", routingKey: "#")
+    for (panel, target, keys) in [
+        (Panel.exchanges, DetailTarget.exchange(ObjectID(vhost: "/", name: "orders")), ["j", "j", "j", .enter, "j"]),
+        (.queues, .queue(QueueID(vhost: "/", name: "invoices")), [.enter, .tab, "j"]),
+    ] as [(Panel, DetailTarget, [Key])] {
+        var detail = Detail(target: target)
+        detail.outgoing = [binding]
+        detail.incoming =
+            panel == .queues ? [BindingInfo(vhost: "/", source: "", destination: "invoices"), binding] : []
+        var state = try console(panel) { $0.detail = Sample(value: detail, sampledAt: .seconds(60)) }
+        #expect(
+            state.press(keys + ["x"]).contains { if case .reread(_, .unbind(binding)) = $0 { true } else { false } })
+    }
+}
+
+@Test("typing the name that a confirmation asks for needs no Tab first")
+func typingAtOnce() throws {
+    var state = try console()
+    for case .reread(let ticket, _) in state.press(["p"]) {
+        _ = state.update(.reread(ticket, .success(.purging(Fixture.stalled(ready: 50_000)))), at: state.now)
+    }
+    state.enter(text: "invoices")
+    #expect(state.press([.enter]) == [.perform(.purgeQueue(QueueID(vhost: "/", name: "invoices")))])
+}

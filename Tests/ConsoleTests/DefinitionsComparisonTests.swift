@@ -61,6 +61,32 @@ struct DefinitionsComparisonTests {
         #expect(comparison.differences.map(\.line) == [] && comparison.equalCount == 5)
     }
 
+    @Test("a file whose user has no password leaves the stored one, unless passwords are taken")
+    func keepsPassword() throws {
+        let file = #"{"users": [{"name": "u", "tags": ["management"]}]}"#
+        guard case .setting(.user(let sent))? = try compare(file).differences.first?.item.content else {
+            Issue.record("the tags do not differ")
+            return
+        }
+        #expect(sent.passwordHash == "UBzl")
+        #expect(try compare(file, takesPasswords: true).lines.joined().contains("without a password"))
+    }
+
+    @Test("a file in which only some items name their vhost is refused, and not poured into one vhost")
+    func mixedVhosts() {
+        let reason = "some items of file name no vhost; add it to them"
+        #expect(throws: EndpointError.notBegun("the comparison", reason: reason)) {
+            try compare(#"{"queues": [{"name": "a", "vhost": "other"}, {"name": "b"}]}"#, vhost: "v")
+        }
+    }
+
+    @Test("an import of a policy warns that messages may be dropped")
+    func policyWarning() throws {
+        let file = #"{"policies": [{"vhost": "v", "name": "p", "pattern": "", "definition": {"max-length": 1}}]}"#
+        #expect(try compare(file).messageWarning == "Policies apply at once: a limit may drop messages.")
+        #expect(try compare(exports[1]).messageWarning == nil)
+    }
+
     @Test("each difference says what an import does, and shows no password")
     func lines() throws {
         let comparison = try compare(

@@ -54,7 +54,7 @@ struct ActionCheck {
         case .allVhosts:
             state.pageRequest.vhost = "/"
             #expect(press().contains { if case .list(let page) = $0 { page.vhost == nil } else { false } })
-        case .declareQueue, .declareExchange, .bind, .publish, .getMessages, .move, .setPolicy: checkForm()
+        case .declareQueue, .declareExchange, .bind, .publish, .getMessages, .move, .setPolicy, .editPolicy: checkForm()
         case .purgeQueue, .deleteQueue, .deleteExchange, .closeConnection, .clearPolicy: checkConfirmation()
         case _ where Self.administration[action] != nil: try checkAdministration()
         case .tail, .readStream, .filterMessages, .bodyFormat, .previousMessage, .nextMessage, .changeReading,
@@ -162,7 +162,7 @@ struct ActionCheck {
         let words: [Action: String] = [
             .declareQueue: "Declare a queue", .declareExchange: "Declare an exchange", .bind: "Bind invoices",
             .publish: "Publish to the default exchange", .getMessages: "Get messages of invoices",
-            .move: "Move messages of invoices", .setPolicy: "Set a policy",
+            .move: "Move messages of invoices", .setPolicy: "Set a policy", .editPolicy: "Set policy mirrored",
         ]
         #expect(form.title == words[action])
     }

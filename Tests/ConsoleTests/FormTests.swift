@@ -123,3 +123,53 @@ func secretField() throws {
     #expect(state.form?.fields[0].text == "s3cret")
     #expect(state.lines.contains { $0.contains("password    ******") } && !state.lines.joined().contains("s3cret"))
 }
+
+@Test("a refused form does not come back for an object of the same name in another vhost")
+func refusalOfAnotherObject() throws {
+    var state = try Fixture.console()
+    func bind(in vhost: String) -> Form { .bind(to: QueueID(vhost: vhost, name: "jobs"), at: state.now) }
+    _ = state.open(bind(in: "a"))
+    state.enter(text: "missing")
+    guard case .perform(let mutation)? = state.press([.enter, .enter]).first else {
+        Issue.record("nothing was sent")
+        return
+    }
+    _ = state.press(["j"])
+    _ = state.update(.performed(mutation, .failure(.notFound("exchange 'missing'"))), at: state.now)
+    _ = state.open(bind(in: "b"))
+    #expect(state.form?.fields[0].text == "" && state.form?.refusal == nil)
+    _ = state.open(bind(in: "a"))
+    #expect(state.form?.fields[0].text == "missing")
+}
+
+@Test("the shortest name is completed first, and the form names the unit of the value")
+func shortestFirst() throws {
+    var state = try Fixture.console(monitor: Fixture.objects())
+    _ = state.press(["c"] + Array(repeating: .tab, count: 5))
+    state.enter(text: "max-l")
+    _ = state.press([.right])
+    #expect(state.form?.fields[5].text == "x-max-length=")
+    state.enter(text: "5 x-message-ttl=")
+    #expect(state.lines.contains { $0.contains("x-message-ttl is in milliseconds") })
+}
+
+@Test("the type of a new queue follows the vhost's default until the user chooses one")
+func typeFollowsVhost() throws {
+    var shop = VhostInfo(name: "shop")
+    shop.defaultQueueType = "quorum"
+    var state = try Fixture.console(monitor: Fixture.objects { $0.vhosts.value?.append(shop) })
+    _ = state.press(["c", .tab])
+    state.enter(text: "shop")
+    #expect(state.form?.fields[2].text == "quorum")
+    _ = state.press([.tab, .left, .backTab, .backspace, "p"])
+    #expect(state.form?.fields[2].text == "classic")
+}
+
+@Test("a new queue is selected when it is listed, unless the user has selected another", arguments: [false, true])
+func newRowIsSelected(hasMoved: Bool) throws {
+    var (state, mutation) = try declared("")
+    _ = state.update(.performed(mutation, .success(.accepted)), at: state.now)
+    if hasMoved { _ = state.press(["j"]) }
+    _ = state.update(.monitor(Fixture.objects { $0.queues.value?.items.append(Fixture.stub("jobs")) }), at: state.now)
+    #expect(state.queues.selection?.name == (hasMoved ? "orders.eu" : "jobs"))
+}

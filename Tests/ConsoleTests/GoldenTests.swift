@@ -24,7 +24,7 @@ struct Screens {
         ("declare", .queues, ["c"]), ("filter", .queues, ["/", "o", "r"]),
         ("users", .users, []), ("permissions", .permissions, []), ("permission", .permissions, [.enter]),
         ("policies", .policies, ["j"]), ("policy", .policies, ["j", .enter]),
-        ("set policy", .policies, ["j", .enter, "c"]), ("marks", .queues, [" ", " ", .control("d")]),
+        ("set policy", .policies, ["j", .enter, "e"]), ("marks", .queues, [" ", " ", .control("d")]),
         ("consumers", .consumers, ["G"]), ("consumer", .consumers, ["G", .enter]),
     ]
 

@@ -203,6 +203,7 @@ func defaultType() {
         var form = Form.declareQueue(
             vhost: vhost, among: [VhostInfo(name: "/"), modern], endpoint: endpoint, at: .zero)
         form.fields[0] = .text("name", "jobs")
+        form.fields[2] = .choice("type", ["classic"])
         _ = form.pressed(.enter, at: .seconds(1))
         let declare = Mutation.declareQueue(QueueID(vhost: vhost, name: "jobs"), QueueSettings(type: type))
         #expect(form.pressed(.enter, at: .seconds(1)) == declare)

@@ -89,9 +89,11 @@ struct CountingRig {
         case .queues(let request): return Result { () throws(EndpointError) in .queues(try request.page(of: queues)) }
         case .census(let vhost):
             let entries = queues.filter { vhost == nil || $0.vhost == vhost }.map {
-                QueueCensus.Entry(
+                var entry = QueueCensus.Entry(
                     $0.id, type: $0.type, node: $0.node, ready: $0.messagesReady,
                     unacknowledged: $0.messagesUnacknowledged, consumers: $0.consumers)
+                entry.total = $0.messages
+                return entry
             }
             return .success(.census(QueueCensus(entries: entries, source: source, missing: missing)))
         case .rows(let ids):
@@ -252,4 +254,32 @@ func chartsBeginWithKeptSamples() throws {
     rig.pass(6)
     #expect(rig.asked.filter { $0.kind == .keptSamples } == [.keptSamples(.queue(id)), .keptSamples(.overview)])
     #expect(rig.state.monitor.history.overview.first?.ready == 160)
+}
+
+@Test("a purge of marked queues counts the messages that they hold back, also among many queues")
+func heldBackAmongMany() throws {
+    var rig = try CountingRig { rig in
+        rig.queues[1_999].type = "quorum"
+        rig.queues[1_999].messages = 1_999 + 1_500
+    }
+    rig.type(" p")
+    #expect(rig.text.contains("May also delete: 1,500 messages"))
+}
+
+@Test("marked queues of which only the counts are known need a typed confirmation")
+func uncheckedMarks() throws {
+    var rig = try CountingRig { for place in $0.queues.indices { $0.queues[place].messagesReady = 0 } }
+    rig.type("*p")
+    #expect(rig.text.contains("queues not checked yet"))
+}
+
+@Test("an empty queue off the screen is read in its turn, and its problem at the start does not ring the bell")
+func emptyQueueIsChecked() throws {
+    var rig = try CountingRig { rig in
+        for place in rig.queues.indices { (rig.queues[place].messagesReady, rig.queues[place].messages) = (0, 0) }
+        for place in rig.queues.indices { rig.queues[place].state = "minority" }
+        rig.state.problems = ProblemWatch(Notify(), since: .zero)
+    }
+    rig.pass(120)
+    #expect(rig.state.queues.rows.allSatisfy { $0.isProblem } && rig.state.receipt == nil)
 }

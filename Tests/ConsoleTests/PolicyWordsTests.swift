@@ -94,11 +94,11 @@ func setAgain() throws {
     var long = orders
     long.definition["dead-letter-routing-key"] = .string(String(repeating: "k", count: 2_000))
     var state = try console(.policies) { $0.policies.value = [long] }
-    #expect(state.press([.enter, "c", .enter, .enter]).contains(.perform(.setPolicy(long))))
+    #expect(state.press([.enter, "e", .enter, .enter]).contains(.perform(.setPolicy(long))))
     var tabbed = orders
     tabbed.pattern = "^orders\t"
     state = try console(.policies) { $0.policies.value = [tabbed] }
-    _ = state.press([.enter, "c"])
+    _ = state.press([.enter, "e"])
     #expect(state.dialog == nil && state.receipt?.text.contains("the form cannot edit") == true)
 }
 
@@ -109,4 +109,13 @@ func operatorPolicyStays() throws {
     #expect(selected.contains { if case .reread(_, .clearOperatorPolicy(cap.id)) = $0 { true } else { false } })
     let effects = state.press(":clear-policy orders".map(Key.character) + [.enter])
     #expect(effects.contains { if case .reread(_, .clearPolicy(orders.id)) = $0 { true } else { false } })
+}
+
+@Test("a new policy does not replace one of the same name")
+func takenPolicyName() throws {
+    var state = try console(.policies) { $0.policies.value = [orders] }
+    state.enter(text: "c" + orders.name)
+    _ = state.press(Array(repeating: .tab, count: 5))
+    state.enter(text: "max-length=77")
+    #expect(state.form?.problem == Form.Problem(0, "this policy exists; select it in the list to edit it"))
 }

@@ -124,6 +124,10 @@ import Testing
         ]
         let notice = try #require(watcher.pass(15).first)
         var command = try #require(notice.command(notify))
+        #expect(command.environment["PATH"] != nil)
+        var hiding = notify
+        hiding.secretVariables.insert("PATH")
+        #expect(notice.command(hiding)?.environment["PATH"] == nil)
         command.isOutputKept = true
         let output = String(decoding: try command.run(), as: UTF8.self)
         #expect(output == "production|1|\(notice.summary)|$HOME|\(notice.summary)\n")

@@ -38,7 +38,7 @@ private func delayedMessages() throws {
 @Test("purging and deleting count the delayed messages that they destroy")
 private func delayedAreDestroyed() {
     for radius in [BlastRadius.purging(retrying[0]), .deleting(retrying[0], bindings: [])] {
-        #expect(radius.lostMessages == 7 && radius.describe("")[1].hasPrefix("Also deleted: 7 messages delayed"))
+        #expect(radius.lostMessages == 7 && radius.describe("")[1].contains(": 7 messages delayed"))
     }
 }
 
@@ -117,7 +117,7 @@ private func sessionLinks() throws {
     #expect(state.press([.enter]).contains(.open(.sessions(client[0].name))))
     #expect(state.flowingText.contains("not settled by the client: 5"))
     #expect(state.flowingText.contains("consumes /queues/q 0 – 5 reader publishes /exchanges/a%2Fb/key 167 0 3 writer"))
-    _ = state.press(["j", "j", "j", .enter])
+    _ = state.press(["j", "j", .enter])
     #expect(state.panel == .exchanges && state.list.opened?.name == "a/b")
 }
 
@@ -145,4 +145,14 @@ extension ConsoleState {
         detailLines.map { line -> String in if case .row(let text, _, _) = line { text } else { "" } }
             .joined(separator: " ").split(separator: " ").joined(separator: " ")
     }
+}
+
+@Test("the queue of a tail is no problem while it holds its deliveries")
+func tailIsNotStuck() {
+    var queue = Fixture.stalled(ready: 5)
+    queue.consumers = 0
+    let seen = Fixture.monitor().history.queue(queue.id)
+    #expect(QueueRow(queue, seen: seen).isProblem)
+    queue.name = TailOrder.queuePrefix + "1f"
+    #expect(!QueueRow(queue, seen: seen).isProblem)
 }

@@ -35,8 +35,10 @@ import Testing
     }
 
     private func entry(_ name: String, _ node: String, _ ready: Int) -> Entry {
-        Entry(
+        var entry = Entry(
             QueueID(vhost: "/", name: name), type: "quorum", node: node, ready: ready, unacknowledged: 2, consumers: 1)
+        entry.total = 77
+        return entry
     }
 
     @Test("names with escapes are read the same however the reply is cut", arguments: [1, 7, 100, 100_000])

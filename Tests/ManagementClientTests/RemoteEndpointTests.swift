@@ -37,6 +37,15 @@ import Testing
         }
     }
 
+    @Test("the topic permission on the default exchange is not cleared by the path that clears all of them")
+    func topicPermissionWithoutExchange() async throws {
+        try await withEndpoint({ _ in .json("", status: 204) }) { endpoint, server in
+            let id = Setting.ID(.topicPermission, vhost: "/", name: "app", detail: "")
+            #expect(await failure { () throws(EndpointError) in try await endpoint.clear([id]) } != nil)
+            #expect(server.requests.isEmpty)
+        }
+    }
+
     @Test("the user and password go as basic authentication to the right path")
     func authentication() async throws {
         try await withEndpoint({ _ in .json(Self.rabbit) }) { endpoint, server in

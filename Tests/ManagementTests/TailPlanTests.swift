@@ -40,6 +40,16 @@ struct TailPlanTests {
         #expect(try Self.plan("topic", bound: ["#"], queue: TailOrder.queuePrefix + "1f").bindings.isEmpty)
     }
 
+    @Test("unroutable messages are not tailed where they may belong to the alternate exchange of another exchange")
+    func otherAlternates() throws {
+        try TailPlan.checkSources(["message-ttl": 5], incoming: [])
+        #expect(throws: EndpointError.self) {
+            try TailPlan.checkSources(["federation-upstream-set": "all"], incoming: [])
+        }
+        let binding = BindingInfo(vhost: "/", source: "up", destination: "orders", destinationType: .exchange)
+        #expect(throws: EndpointError.self) { try TailPlan.checkSources([:], incoming: [binding]) }
+    }
+
     @Test("a tail that would take messages or delete the exchange is refused with the reason")
     func refusals() {
         func expect(_ reason: String, _ plan: () throws -> TailPlan) {

@@ -55,6 +55,7 @@ extension Node {
             guard let member = quorum.member, member.replica.isLeader else { return }
             (found.ready, found.readyBytes) = (member.machine.readyCount, member.machine.readyBytes)
             (found.unacked, found.unackedBytes) = (member.machine.unackedCount, member.machine.unackedBytes)
+            found.deadLetters = member.machine.keptCount
             found.consumers = member.machine.consumerCount
             found.memory = member.machine.residentBytes
             found.published = Int(clamping: member.counters.publish)

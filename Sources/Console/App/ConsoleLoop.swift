@@ -104,7 +104,8 @@ private final class OpenBroker {
         state.glyphs = screen.glyphs
         session = Session(
             screen: screen, broker: broker, client: client, mailbox: mailbox, actionLog: options.actionLog,
-            directory: directory, brokersByURL: options.otherBrokers, readings: Readings(broker.mover, post: mailbox.post))
+            directory: directory, brokersByURL: options.otherBrokers,
+            readings: Readings(broker.mover, post: mailbox.post))
         polling = Task { await client.run() }
     }
 

@@ -164,7 +164,7 @@ struct Session {
         let (endpoint, mailbox, log) = (client.endpoint, mailbox, actionLog)
         let context = Mutation.Context(
             endpoint: endpoint, monitor: client, probe: broker.probe, mover: broker.mover, otherBrokers: otherBrokers,
- readings: readings,
+            readings: readings,
             report: { mailbox.post(.moving($0)) })
         guard endpoint.address == address else {
             let reason = "the console has switched to another endpoint"

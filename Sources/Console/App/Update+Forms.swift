@@ -2,11 +2,12 @@ import Management
 import Terminal
 
 extension ConsoleState {
-    /// Opens a form. If the broker refused the same form while the user was elsewhere, that one comes back instead.
+    /// Opens a form. If the broker refused the same form while the user was elsewhere, it has the typed text again.
     mutating func open(_ form: Form) -> [Effect] {
         var form = form
-        if let sent = sentForm?.form, sent.title == form.title, let reason = sent.refusal {
-            form = sent.refused(reason, at: now)
+        if let sent = sentForm, let reason = sent.form.refusal, form.sends(sent.mutation, with: sent.form.fields) {
+            form.fields = sent.form.fields
+            form = form.refused(reason, at: now)
             sentForm = nil
         }
         dialog = .form(form)
@@ -32,10 +33,11 @@ extension ConsoleState {
         return []
     }
 
-    /// Brings back the form of a change that has failed, with what was typed and the reason.
-    mutating func restoreForm(of mutation: Mutation, _ result: Result<MutationResult, EndpointError>) {
+    /// The change of a form has ended. Selects what it has created, or brings the form back with the reason of a refusal.
+    mutating func finishForm(of mutation: Mutation, _ result: Result<MutationResult, EndpointError>) {
         guard let sent = sentForm, sent.mutation == mutation else { return }
         sentForm = nil
+        if case .success = result, sent.isAwaited, let ref = mutation.creates { self[ref.panel].awaited = ref }
         // After a timeout the change may have been made: do not invite the user to send it twice.
         guard case .failure(let error) = result, !error.isUnanswered, error != .cancelled else { return }
         let form = sent.form.refused(error.message, at: now)

@@ -132,7 +132,7 @@ extension ConsoleState {
         }
         receipt = .finished(mutation, result)
         mutation.didEnd(&self, result)
-        restoreForm(of: mutation, result)
+        finishForm(of: mutation, result)
         guard case .success = result else { return [] }
         if let ref = mutation.removes { close(ref) }
         if let undo = mutation.undo {

@@ -56,7 +56,8 @@ extension Dialog {
                 case .choice, .flag: [("space", "change")]
                 default: form.focused?.names == nil ? [] : [("→", "complete")]
                 }
-            return items([("esc", "cancel"), ("tab", "next"), ("enter", "done")] + edit)
+            let enter = form.focus == form.cancel ? "cancel" : form.focused == nil ? form.verb : "go to \(form.verb)"
+            return items([("esc", "cancel"), ("tab", "next"), ("enter", enter)] + edit)
         case .bulk: return items([("esc", "cancel"), ("tab", "next"), ("enter", "choose")])
         case .messages: return items([("esc", "close"), ("↑↓", "scroll"), ("e", "edit and publish again")])
         case .fault: return items([("↑↓", "choose"), ("←→", "node"), ("enter", "run"), ("esc", "cancel")])

@@ -43,7 +43,7 @@ extension Form {
         var lines: [DialogView.Line] = []
         if let problem {
             lines = TextWidth.wrap("! " + problem.text, width).map { .text($0, .critical) }
-        } else if let hint = focused?.hint {
+        } else if let hint = focused?.note {
             lines = TextWidth.wrap(hint, width).map { .text($0, .dim) }
         }
         let completions = completions(monitor)

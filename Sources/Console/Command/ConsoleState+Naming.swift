@@ -30,7 +30,9 @@ extension ConsoleState {
     /// An object that is not loaded but may exist; nil if the whole list is loaded. The action reads the object first.
     private func unlisted(_ name: String, in panel: Panel) -> ObjectRef? {
         guard let listing = panel.listing else { return nil }
-        if listing.scope(monitor)?.isWhole == true, !listing.arranger.isFiltered(monitor) { return nil }
+        // The list of another panel may be old: it is not polled.
+        let isPolled = panel.resources.isSubset(of: self.panel.resources)
+        if isPolled, listing.scope(monitor)?.isWhole == true, !listing.arranger.isFiltered(monitor) { return nil }
         return listing.unlisted(ObjectID(vhost: pageRequest.vhost ?? "/", name: name))
     }
 

@@ -82,6 +82,9 @@ public struct ContextFile: Sendable {
         guard contexts.count <= mostContexts else {
             throw yaml.error(list, "contexts", "at most \(mostContexts) contexts are possible")
         }
+        for case .environment(let name)? in contexts.flatMap({ [$0.password, $0.token] }) {
+            notify.secretVariables.insert(name)
+        }
         return ContextFile(contexts: contexts, notify: notify, file: yaml.name)
     }
 
@@ -120,7 +123,8 @@ private struct ContextReader {
     func context(named name: String, node: Node, mode: Int) throws(FileError) -> Context {
         try checkLogin()
         return Context(
-            name: name, urls: try urls(node), amqpURLs: try amqpURLs(), metricsURLs: try metricsURLs(), user: try text("user"),
+            name: name, urls: try urls(node), amqpURLs: try amqpURLs(), metricsURLs: try metricsURLs(),
+            user: try text("user"),
             password: try source(.password, mode: mode), token: try source(.token, mode: mode),
             authorities: try file("cacertfile"), certificate: try file("certfile"), key: try file("keyfile"),
             color: try color(), vhost: try text("vhost"),

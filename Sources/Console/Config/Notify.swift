@@ -19,6 +19,9 @@ public struct Notify: Hashable, Sendable {
     /// lists, so only a user who has written `notify` gets it.
     public var pollsEverywhere = false
 
+    /// The variables that hold logins. The command does not get them.
+    var secretVariables: Set<String> = ["WARREN_PASSWORD"]
+
     /// Rings the bell for problems in the data that the console loads anyway.
     public init() {}
 

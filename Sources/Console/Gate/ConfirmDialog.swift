@@ -127,6 +127,10 @@ struct ConfirmDialog: Sendable {
             if focus == .cancel { return .cancelled }
             return canConfirm && !isOutdated(at: now) ? .confirmed : .stays
         case (_, .name): typedName.handle(key)
+        // The dialog asks for the name while the focus is still on Cancel.
+        case (.character, .cancel) where stops.contains(.name) && now - openedAt >= Dialog.confirmDelay:
+            focus = .name
+            typedName.handle(key)
         case (.right, .cancel), (.left, .confirm): move(focus == .cancel ? 1 : -1)
         case (" ", .option(let index)), (.enter, .option(let index)):
             if options.indices.contains(index) { mutation = options[index].toggled() }

@@ -42,10 +42,7 @@ extension Form {
             {
                 return "\(name)=\(text)"
             }
-            let encoder = JSONEncoder()
-            encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-            // Only a number that is not finite cannot be encoded.
-            return "\(name)=" + ((try? encoder.encode(value)).map { String(decoding: $0, as: UTF8.self) } ?? "\(value)")
+            return "\(name)=\(value.json)"
         }.joined(separator: " ")
     }
 

@@ -15,6 +15,8 @@ extension Form {
         var value: Value
         /// What to enter, shown while the field is focused.
         private(set) var hint: String?
+        /// The choice to make while the user has made none, given all fields of the form.
+        private var lead: (@Sendable ([Field]) -> String?)?
         /// The names that the field completes; nil for none.
         private(set) var names: Names?
         /// Whether the screen shows stars instead of its text.
@@ -63,6 +65,22 @@ extension Form {
             return field
         }
 
+        /// The same choice, following the other fields until the user makes it.
+        func following(_ lead: @escaping @Sendable ([Field]) -> String?) -> Field {
+            var field = self
+            field.lead = lead
+            return field
+        }
+
+        /// Makes the choice that the other fields suggest.
+        mutating func follow(_ fields: [Field]) {
+            guard let lead, case .choice(let choices, _) = value else { return }
+            value = .choice(choices, lead(fields).flatMap(choices.firstIndex) ?? 0)
+        }
+
+        /// The line under the form while the field is focused.
+        var note: String? { names?.note(text) ?? hint }
+
         /// The same field, completing names.
         func completing(_ names: Names) -> Field {
             var field = self
@@ -95,6 +113,7 @@ extension Form {
                 edited(field)
             case .choice(let choices, let index):
                 let step = key == .left ? -1 : key == .right || key == " " ? 1 : 0
+                if step != 0 { lead = nil }
                 value = .choice(choices, (index + step + choices.count) % choices.count)
             case .flag(let isOn):
                 if key == " " || key == .left || key == .right { value = .flag(!isOn) }
@@ -123,14 +142,14 @@ extension Form {
             return (String(text.dropLast(word.count)), String(word))
         }
 
-        /// The names that contain what was typed; those that begin with it come first. Empty unless the cursor is at the
+        /// The names that contain what was typed; those that begin with it come first, and short ones before long ones. Empty unless the cursor is at the
         /// end of the text.
         func completions(_ fields: [Field], _ monitor: MonitorState) -> [String] {
             guard let names, case .text(let field) = value, field.cursor == field.text.count else { return [] }
             let beginning = typed.beginning
             let found = Set(names.candidates(beginning, fields, monitor)).filter {
                 !$0.isEmpty && (beginning.isEmpty || $0.contains(beginning)) && Self.holds($0)
-            }.sorted()
+            }.sorted { (beginning.isEmpty ? 0 : $0.count, $0) < (beginning.isEmpty ? 0 : $1.count, $1) }
             return found.filter { $0.hasPrefix(beginning) } + found.filter { !$0.hasPrefix(beginning) }
         }
 
@@ -139,7 +158,7 @@ extension Form {
             let texts = completions.map { typed.kept + $0 }
             let next = texts.firstIndex(of: text).map { ($0 + 1) % texts.count } ?? 0
             stem = stem ?? (isSuggestion ? "" : text)
-            (value, isSuggestion) = (.text(TextField(text: texts[next], maximumLength: Self.longestText)), false)
+            value = .text(TextField(text: texts[next], maximumLength: Self.longestText))
         }
     }
 
@@ -149,12 +168,14 @@ extension Form {
         var resources: Set<Resource.Kind> = []
         /// Whether the field holds several names with spaces between them.
         var areWords = false
+        /// What to say of a typed text in place of the field's hint.
+        var note: @Sendable (String) -> String? = { _ in nil }
         /// The names, given the beginning of one and all fields of the form.
         let candidates: @Sendable (_ beginning: String, [Field], MonitorState) -> [String]
 
         /// The same names in every form.
         static func fixed(_ names: [String], areWords: Bool = false) -> Names {
-            Names(areWords: areWords) { _, _, _ in names }
+            Names(areWords: areWords, candidates: { _, _, _ in names })
         }
 
         static let vhosts = Names { _, _, monitor in monitor.vhosts.value?.map(\.name) ?? [] }

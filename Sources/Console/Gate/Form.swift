@@ -45,6 +45,7 @@ struct Form: Sendable {
     ) {
         (self.title, self.verb, self.warning, self.fields, openedAt) = (title, verb, warning, fields, now)
         self.make = { fields throws(Problem) in .change(try make(fields)) }
+        follow()
     }
 
     /// A form that leads to another step.
@@ -82,6 +83,15 @@ struct Form: Sendable {
         }
     }
 
+    /// Whether this form would send a change if it had other fields. Equal titles do not tell that: two vhosts may have
+    /// objects of the same name.
+    func sends(_ mutation: Mutation, with others: [Field]) -> Bool {
+        guard others.map(\.label) == fields.map(\.label), case .change(let own)? = try? make(others) else {
+            return false
+        }
+        return own == mutation
+    }
+
     /// The names that the right arrow puts into the focused field, one after the other.
     func completions(_ monitor: MonitorState) -> [String] { focused?.completions(fields, monitor) ?? [] }
 
@@ -105,7 +115,13 @@ struct Form: Sendable {
             fields[focus].complete(completions)
         default: if focused != nil { fields[focus].press(key) }
         }
+        follow()
         return .stays
+    }
+
+    private mutating func follow() {
+        let before = fields
+        for place in fields.indices { fields[place].follow(before) }
     }
 
     private mutating func enter(at now: Duration) -> Outcome {
@@ -128,6 +144,7 @@ struct Form: Sendable {
     /// Inserts a pasted text if a text field is focused.
     mutating func paste(_ text: String) {
         if focused != nil { fields[focus].paste(text) }
+        follow()
     }
 
     /// The same form after a refusal. The focus leaves the button, so that a repeating Enter does not send it again.
@@ -151,6 +168,16 @@ extension Form {
         if name.isEmpty { throw Problem(field, "\(what) needs a name") }
         if name.utf8.count > 255 { throw Problem(field, "\(name.utf8.count) bytes; a name has at most 255") }
         if name.hasPrefix("amq.") { throw Problem(field, "names that begin with \"amq.\" belong to the broker") }
+    }
+
+    /// Checks a regular expression that the broker will apply to names.
+    static func check(expression: String, field: Int) throws(Problem) {
+        do throws(PolicyPattern.Problem) {
+            _ = try PolicyPattern(expression)
+        } catch {
+            // If only Warren does not support the expression, let the broker decide.
+            if !error.isOnlyHere { throw Problem(field, "invalid pattern: \(error.problem) at \(error.offset)") }
+        }
     }
 
     /// Checks a routing key.

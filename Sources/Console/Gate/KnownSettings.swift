@@ -83,10 +83,18 @@ struct KnownSettings: Sendable {
         return [plain, "x-" + plain, String(plain.trimmingPrefix("x-"))].first { kinds[$0] != nil && $0 != "x-match" }
     }
 
+    /// The unit of the value that is being typed at the end of a text; nil if it has none.
+    @Sendable private func unit(of text: String) -> String? {
+        let name = String(
+            (text.split(separator: " ", omittingEmptySubsequences: false).last ?? "").prefix { $0 != "=" })
+        if case .number(_, let unit?)? = kinds[name] { return "\(name) is in \(unit)" }
+        return nil
+    }
+
     /// Completes `name=`, and after it the values of that name.
     var names: Form.Names {
         let exchanges = Form.Names.exchanges()
-        return Form.Names(resources: exchanges.resources, areWords: true) { beginning, fields, monitor in
+        return Form.Names(resources: exchanges.resources, areWords: true, note: unit) { beginning, fields, monitor in
             guard beginning.contains("=") else { return kinds.keys.map { $0 + "=" } }
             let name = String(beginning.prefix { $0 != "=" })
             let values: [String] =

@@ -35,6 +35,8 @@ public struct Mutation: Sendable {
     var isStoppable = false
     /// Updates the console after the receipt was written.
     var didEnd: @Sendable (inout ConsoleState, Result<MutationResult, EndpointError>) -> Void = { _, _ in }
+    /// The object that the change creates. After a form its row is selected.
+    var creates: ObjectRef?
     /// The object that no longer exists after the change. Its detail is closed.
     var removes: ObjectRef?
     /// How to undo it. The confirmation sets this from ``BlastRadius/undo``, because it depends on what was read.

@@ -34,6 +34,7 @@ public struct Notice: Hashable, Sendable {
         guard !notify.command.isEmpty else { return nil }
         let rest = count > lines.count ? ["and \(Figures.exact(count - lines.count)) more"] : []
         var command = Subprocess(words: notify.command, limit: notify.timeout, isOutputKept: false)
+        for name in notify.secretVariables { command.environment[name] = nil }
         command.input = (lines + rest).joined(separator: "\n") + "\n"
         command.environment["WARREN_SUMMARY"] = summary
         command.environment["WARREN_PROBLEMS"] = "\(count)"

@@ -53,6 +53,9 @@ extension ConsoleState {
     /// A receipt is not replaced by the line about a problem before it is this old.
     private static let receiptReadingTime: Duration = .seconds(5)
 
+    /// With many queues the monitor reads 50 rows of the page every 5 s, and a stuck consumer needs three samples more.
+    private static let firstLookAtManyQueues: Duration = .seconds(90)
+
     /// Looks for problems that have appeared. Once their time has come, it tells of them.
     mutating func watchProblems() -> [Effect] {
         guard var watch = problems.take() else { return [] }
@@ -90,7 +93,9 @@ extension ConsoleState {
                 watch.isNew(.list(panel), sampledAt: sampledAt), let loaded = listing.scope(live)
             else { continue }
             watch.see(
-                .list(panel), scope: live.scope(of: panel, isWhole: loaded.isWhole), sampledAt: sampledAt, at: now
+                .list(panel), scope: live.scope(of: panel, isWhole: loaded.isWhole),
+                firstLook: panel == .queues && live.counted != nil ? Self.firstLookAtManyQueues : .zero,
+                sampledAt: sampledAt, at: now
             ) {
                 guard panel == .nodes else { return listed(in: panel) }
                 let own = (live.nodes.value ?? []).flatMap(Problem.all)

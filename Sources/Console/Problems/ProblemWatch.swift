@@ -32,6 +32,7 @@ struct ProblemWatch: Sendable {
     private struct Samples {
         var scope: String
         var count = 0
+        var beganAt: Duration
         var sampledAt = Duration.zero
         /// The problems of the last sample.
         var present: Set<Problem.Key> = []
@@ -71,12 +72,14 @@ struct ProblemWatch: Sendable {
     func isPresent(_ found: Found) -> Bool { sources[found.source]?.present.contains(found.problem.key) == true }
 
     /// Takes the problems of a sample, unless it has been seen. With another `scope` the source begins again.
+    /// `firstLook` is the time that the source needs to look at all its objects once.
     mutating func see(
-        _ source: Source, scope: String = "", sampledAt: Duration, at now: Duration, problems: () -> [Problem]
+        _ source: Source, scope: String = "", firstLook: Duration = .zero, sampledAt: Duration, at now: Duration,
+        problems: () -> [Problem]
     ) {
         guard isNew(source, sampledAt: sampledAt) else { return }
-        var samples = sources.removeValue(forKey: source) ?? Samples(scope: scope)
-        if samples.scope != scope { (samples.scope, samples.count) = (scope, 0) }
+        var samples = sources.removeValue(forKey: source) ?? Samples(scope: scope, beganAt: now)
+        if samples.scope != scope { (samples.scope, samples.count, samples.beganAt) = (scope, 0, now) }
         samples.count += 1
         samples.sampledAt = sampledAt
         let waited = Set(waiting.filter { $0.source == source }.map(\.problem.key))
@@ -84,7 +87,8 @@ struct ProblemWatch: Sendable {
         waiting.removeAll { $0.source == source }
         samples.present = []
         for problem in problems() where samples.present.insert(problem.key).inserted {
-            let wasThere = samples.count <= (problem.needsHistory ? Self.historySamples : 1)
+            let wasThere =
+                now - samples.beganAt < firstLook || samples.count <= (problem.needsHistory ? Self.historySamples : 1)
             if waited.contains(problem.key) {
                 waiting.append(Found(source: source, problem: problem))
             } else if wasThere || samples.known[problem.key] != nil {

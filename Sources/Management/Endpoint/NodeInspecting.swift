@@ -37,6 +37,8 @@ public struct NodeFigures: Sendable {
         public var ready = 0
         /// Messages delivered and not yet acknowledged.
         public var unacked = 0
+        /// Dead letters that a quorum queue keeps until their target confirms them.
+        public var deadLetters = 0
         /// Size of the bodies of the ready messages, bytes.
         public var readyBytes = 0
         /// Size of the bodies of the unacknowledged messages, bytes.

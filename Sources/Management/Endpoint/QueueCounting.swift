@@ -19,6 +19,8 @@ public struct QueueCensus: Hashable, Sendable {
         public var ready: Int?
         /// Messages delivered and not yet acknowledged, in the same range.
         public var unacknowledged: Int?
+        /// These and the messages that a quorum queue delays or keeps as dead letters, in the same range.
+        public var total: Int?
         /// Consumers attached, in the same range.
         public var consumers: Int?
 

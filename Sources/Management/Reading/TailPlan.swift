@@ -36,11 +36,28 @@ public struct TailPlan: Hashable, Sendable {
     /// Reads the exchange and its bindings, and plans. Throws the endpoint's error, or as ``init(_:_:bindings:)``.
     public static func read(_ order: TailOrder, at endpoint: any Inspecting) async throws(EndpointError) -> TailPlan {
         var exchange = try await find(order.exchange, at: endpoint)
-        if order.takesUnroutable, exchange.alternateExchange == nil, let name = exchange.policy {
-            let policy = try await endpoint.policies(vhost: exchange.vhost).first { $0.name == name }
-            exchange.arguments["alternate-exchange"] = policy?.definition["alternate-exchange"]
+        if order.takesUnroutable {
+            let policies = exchange.policy == nil ? [] : try await endpoint.policies(vhost: exchange.vhost)
+            let settings = policies.first { $0.name == exchange.policy }?.definition ?? [:]
+            if exchange.alternateExchange == nil {
+                exchange.arguments["alternate-exchange"] = settings["alternate-exchange"]
+            }
+            let isLavinMQ = try await endpoint.capabilities().product == .lavinMQ
+            try checkSources(settings, incoming: isLavinMQ ? try await endpoint.bindings(.toExchange(exchange.id)) : [])
         }
         return try TailPlan(order, exchange, bindings: try await endpoint.bindings(.fromExchange(exchange.id)))
+    }
+
+    /// Throws if a wide binding could take messages from the alternate exchange of another exchange. Federation copies the
+    /// binding to its upstream. LavinMQ 2.9 uses an alternate exchange whenever no queue is reached, also behind a binding
+    /// to an exchange; `incoming` are such bindings.
+    static func checkSources(_ settings: [String: JSONValue], incoming: [BindingInfo]) throws(EndpointError) {
+        if settings.keys.contains(where: { $0.hasPrefix("federation-upstream") }) {
+            throw refused("the exchange is federated, so \"unroutable\" would change the routing of its upstream")
+        }
+        if let source = incoming.first?.source {
+            throw refused("\"unroutable\" could take messages from an alternate exchange of \(source)")
+        }
     }
 
     private static func find(_ id: ObjectID, at endpoint: any Inspecting) async throws(EndpointError) -> ExchangeInfo {

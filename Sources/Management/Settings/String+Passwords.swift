@@ -2,25 +2,36 @@ extension String {
     /// What the screen and the logs show in place of a password.
     public static let hiddenPassword = "***"
 
-    /// The text without the passwords of the URIs in it: `amqp://app:***@host/%2F?password=***`.
+    /// The text without the passwords of its URIs, and without the value of a `name=value` that is named like a
+    /// secret: `amqp://app:***@host/%2F?password=***`.
     ///
     /// The result is for people only, and must never be sent to a broker. A password ends at the last `@` before the
     /// next URI, because people do not always escape `@`, `/` or a space in it. In doubt too much is hidden.
     public var hidingPasswords: String {
         let parts = split(separator: "://", omittingEmptySubsequences: false)
         return (parts.prefix(1).map(String.init) + parts.dropFirst().map(Self.hidingPasswords(behindScheme:)))
-            .joined(separator: "://")
+            .joined(separator: "://").hidingSecretValues
     }
 
     private static func hidingPasswords(behindScheme text: Substring) -> String {
-        var text = String(text)
-        if let end = text.lastIndex(of: "@"), let colon = text[..<end].firstIndex(of: ":") {
-            text = text[...colon] + hiddenPassword + text[end...]
+        guard let end = text.lastIndex(of: "@"), let colon = text[..<end].firstIndex(of: ":") else {
+            return String(text)
         }
-        // The password of a private key is in the query (RabbitMQ, "URI Query Parameters").
-        let pieces = text.split(separator: "password=", omittingEmptySubsequences: false)
-        let rests = pieces.dropFirst().map { hiddenPassword + $0.drop { !"&\" ".contains($0) } }
-        return (pieces.prefix(1).map(String.init) + rests).joined(separator: "password=")
+        return text[...colon] + hiddenPassword + text[end...]
+    }
+
+    /// The password of a private key is in the query of a URI (RabbitMQ, "URI Query Parameters").
+    private var hidingSecretValues: String {
+        var (shown, rest) = ("", self[...])
+        while let sign = rest.firstIndex(of: "=") {
+            let name = rest[..<sign].reversed().prefix { $0.isLetter || $0.isNumber || $0 == "_" || $0 == "-" }
+            shown += rest[...sign]
+            rest = rest[sign...].dropFirst()
+            guard JSONValue.isSecret(String(name.reversed())) else { continue }
+            shown += Self.hiddenPassword
+            rest = rest.drop { !"&\" ".contains($0) }
+        }
+        return shown + rest
     }
 }
 
@@ -43,6 +54,6 @@ extension JSONValue {
 
     /// Whether the name of a field or of a parameter says that its value is a secret.
     public static func isSecret(_ name: String) -> Bool {
-        ["password", "secret", "token"].contains { name.lowercased().contains($0) }
+        ["passw", "secret", "token", "api_key", "api-key", "apikey"].contains { name.lowercased().contains($0) }
     }
 }

@@ -75,14 +75,15 @@ struct MetricsReader {
 
     // MARK: Lines
 
-    private enum Metric { case ready, unacknowledged, consumers, info }
+    private enum Metric { case ready, unacknowledged, total, consumers, info }
 
     private mutating func read(line: Bytes) {
         if let rest = line.after("rabbitmq_detailed_queue_") {
             guard let (metric, labels) = Self.metric(rest) else { return }
             take(metric, line.count > Self.longestLine ? nil : hasEscapes ? Labels(labels) : Labels(vhostFirst: labels))
         } else if let rest = line.after("lavinmq_detailed_queue_") {
-            guard let (metric, labels) = Self.metric(rest) else { return }
+            // LavinMQ holds no messages back.
+            guard let (metric, labels) = Self.metric(rest), metric != .total else { return }
             take(metric, line.count > Self.longestLine ? nil : Labels(queueFirst: labels))
         } else if let labels = line.after("rabbitmq_identity_info{") {
             node = Labels(labels)?.node?.text
@@ -92,6 +93,7 @@ struct MetricsReader {
     private static func metric(_ text: Bytes) -> (Metric, labels: Bytes)? {
         if let labels = text.after("messages_ready{") { return (.ready, labels) }
         if let labels = text.after("messages_unacked{") { return (.unacknowledged, labels) }
+        if let labels = text.after("messages{") { return (.total, labels) }
         if let labels = text.after("consumers{") { return (.consumers, labels) }
         return text.after("info{").map { (.info, $0) }
     }
@@ -106,6 +108,7 @@ struct MetricsReader {
         switch metric {
         case .ready: entries[place].ready = labels.count
         case .unacknowledged: entries[place].unacknowledged = labels.count
+        case .total: entries[place].total = labels.count
         case .consumers: entries[place].consumers = labels.count
         case .info:
             entries[place].type = labels.type.map(Self.type)

@@ -78,7 +78,9 @@ enum MetricFamilies {
             [
                 Metric("queue_messages_ready", "Messages that wait for a consumer") { $0.ready },
                 Metric("queue_messages_unacked", "Messages delivered and not yet acknowledged") { $0.unacked },
-                Metric("queue_messages", "Ready and unacknowledged messages") { $0.ready + $0.unacked },
+                Metric("queue_messages", "Ready and unacknowledged messages, and kept dead letters") {
+                    $0.ready + $0.unacked + $0.deadLetters
+                },
             ]
         ),
         ("queue_consumer_count", [queueConsumers]),

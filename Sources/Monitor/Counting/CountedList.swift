@@ -102,10 +102,10 @@ struct CountedList: Sendable {
         return due
     }
 
-    /// Rows off the screen. An empty queue has no problem that its counts would hide. A queue that may be stuck comes
-    /// first, because that is known only after three samples.
+    /// Rows off the screen, also empty ones: they may be down. A queue that may be stuck comes first, because that is known
+    /// only after three samples.
     private func others(beside onScreen: Set<QueueID>) -> [QueueID] {
-        let rows = page.items.filter { ($0.ready != 0 || $0.unacknowledged != 0) && !onScreen.contains($0.id) }
+        let rows = page.items.filter { !onScreen.contains($0.id) }
         let suspects = rows.filter {
             ($0.unacknowledged ?? 0) > 0 && (details[$0.id]?.queue.messageStats?.ack?.rate ?? 0) == 0
         }

@@ -38,7 +38,8 @@ extension QueueInfo {
 
     mutating func take(countsOf entry: QueueCensus.Entry) {
         (messagesReady, messagesUnacknowledged) = (entry.ready, entry.unacknowledged)
-        messages = entry.ready.flatMap { ready in entry.unacknowledged.map { ready + $0 } }
+        // The total has the messages that a quorum queue holds back, which a purge deletes too.
+        messages = entry.ready.flatMap { ready in entry.unacknowledged.map { max(ready + $0, entry.total ?? 0) } }
         consumers = entry.consumers ?? consumers
     }
 

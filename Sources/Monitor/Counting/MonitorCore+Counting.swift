@@ -4,8 +4,8 @@ import Management
 struct Counting: Sendable {
     /// False for a monitor that always requests pages.
     var isAllowed = true
-    /// Whether the endpoint has answered that it cannot count.
-    var isRefused = false
+    /// The endpoint has answered that it cannot count. It is asked again at this time: a node may have been down.
+    var refusedUntil = Duration.zero
     var hasTypes = true
     /// The queues in the last page of the broker, and in the last census, without a filter.
     var size: (listed: Int?, counted: Int?)
@@ -16,7 +16,9 @@ struct Counting: Sendable {
 extension MonitorCore {
     /// Whether the queues fill more than one page, and the endpoint can count them.
     var hasManyQueues: Bool {
-        guard counting.isAllowed, !counting.isRefused, let atFirst = poller.lastCapabilities?.countableQueues else {
+        guard counting.isAllowed, counting.refusedUntil <= state.time,
+            let atFirst = poller.lastCapabilities?.countableQueues
+        else {
             return false
         }
         // The size of a page is believed before that of a census: if they differ, the two ways must not alternate.
@@ -65,7 +67,7 @@ extension MonitorCore {
 
     mutating func keep(_ census: QueueCensus?, at now: Duration) {
         guard let census else {
-            counting.isRefused = true
+            counting.refusedUntil = now + PollingLimits.longestInterval
             return
         }
         counting.list.take(census, at: now)

@@ -74,7 +74,7 @@ struct MonitorCore: Sendable {
         case .woken: return poller.wake(at: now)
         case .show(let kinds): return poller.show(kinds, at: now)
         case .refresh:
-            counting.isRefused = false
+            counting.refusedUntil = .zero
             _ = chooseWay(for: poller.page)
             return poller.refresh(at: now)
         case .pause(let paused): return poller.pause(paused, at: now)

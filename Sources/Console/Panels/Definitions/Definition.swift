@@ -81,11 +81,12 @@ extension BrokerDefinitions {
     ]
 
     /// Whether they were exported from one vhost, whose items do not name it.
-    var areOfOneVhost: Bool {
-        let named =
-            [queues, exchanges].flatMap { $0 ?? [] }.map(\.vhost) + (bindings ?? []).map(\.vhost)
+    var areOfOneVhost: Bool { vhostsOfItems.contains(nil) }
+
+    /// The vhost of each queue, exchange, binding, policy and parameter.
+    var vhostsOfItems: [String?] {
+        [queues, exchanges].flatMap { $0 ?? [] }.map(\.vhost) + (bindings ?? []).map(\.vhost)
             + (policies ?? []).map(\.vhost) + (parameters ?? []).map(\.vhost)
-        return named.contains(nil)
     }
 
     /// Whether they have the list of a kind. A file without it says nothing about such items.

@@ -112,7 +112,7 @@ extension Mutation {
                 try await fresh.send(to: context.endpoint)
                 // The broker may refuse the login that has just changed, and that is no failure of the import.
                 return fresh.loginWarning == nil
-                    ? .compared(try await request.compare(with: context.endpoint)) : .accepted
+                    ? .compared(try await request.afterImport.compare(with: context.endpoint)) : .accepted
             },
             didEnd: { state, result in
                 state.take(comparison: result)
@@ -141,9 +141,11 @@ extension DefinitionsComparison {
         }
         let addsVhost = differences.contains { $0.verdict == .added && $0.item.id.kind == .vhost }
         return [
-            loginWarning, isFiltered ? "The rows that the filter hides are sent too." : nil, kinds(.added, "Added"),
-            kinds(.changed, "Replaced"),
-            "Nothing is deleted."
+            loginWarning,
+            isFiltered ? "The rows that the filter hides are sent too. To send less, compare one vhost." : nil,
+            kinds(.added, "Added"),
+            kinds(.changed, "Replaced"), messageWarning,
+            "No definition is deleted."
                 + (blockedCount == 0 ? "" : " Left out: \(Figures.exact(blockedCount)) marked cannot."),
             addsVhost ? broker.user.map { "\($0.name) gets all permissions in the new vhosts." } : nil,
         ].compactMap { $0 } + notes
@@ -179,8 +181,10 @@ extension Form {
         Form(
             "Compare with another broker", verb: "Compare",
             fields: [
-                .text("broker").completing(.fixed(state.settings.contexts.map(\.name).filter { $0 != state.contextName }))
-                    .hint("the name of a context, or a URL such as https://mq.example:15671"),
+                .text("broker").completing(
+                    .fixed(state.settings.contexts.map(\.name).filter { $0 != state.contextName })
+                )
+                .hint("the name of a context, or a URL such as https://mq.example:15671"),
                 .text("user").hint("only for a URL; empty for guest"), .secret("password").hint("only for a URL"),
                 scope(state), passwords,
             ], at: state.now

@@ -1,3 +1,4 @@
+import Foundation
 public import Management
 
 extension DefinitionsComparison {
@@ -7,6 +8,28 @@ extension DefinitionsComparison {
         return differences.first { $0.isSent && $0.item.id == Definition.ID(.user, nil, login) }.map {
             "The login in use, \(login), changes (\($0.details)) and may lose its access.".hidingPasswords
         }
+    }
+
+    /// What an import may do to messages; nil if it sends no policy and no parameter.
+    public var messageWarning: String? {
+        let kinds = Set(differences.filter(\.isSent).map(\.item.id.kind))
+        let sentences = [
+            kinds.isDisjoint(with: [.policy, .operatorPolicy])
+                ? nil : "Policies apply at once: a limit may drop messages.",
+            kinds.contains(.parameter) ? "Shovels and federation start at once, with the source's addresses." : nil,
+        ].compactMap { $0 }
+        return sentences.isEmpty ? nil : sentences.joined(separator: " ")
+    }
+
+    /// The same as ``send(to:)``, with the two lines in the action log that the console writes for an import. Nothing is
+    /// sent if the first line cannot be written.
+    public func send(to endpoint: any Inspecting, log: ActionLog) async throws {
+        let mutation = Mutation.importDefinitions(self, isFiltered: false)
+        try log.append(ActionRecord(mutation, endpoint: endpoint.address, time: Date()))
+        var result = Result<MutationResult, EndpointError>.success(.accepted)
+        do throws(EndpointError) { try await send(to: endpoint) } catch { result = .failure(error) }
+        try log.append(ActionRecord(mutation, endpoint: endpoint.address, time: Date(), result: result))
+        _ = try result.get()
     }
 
     /// Sends the differences that an import can remove, and nothing else. After an error a part may be there.

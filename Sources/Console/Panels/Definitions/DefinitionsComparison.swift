@@ -15,6 +15,9 @@ public struct DefinitionsComparison: Hashable, Sendable {
             (self.source, self.vhost, self.takesPasswords) = (source, vhost, takesPasswords)
         }
 
+        /// The request that checks an import. The broker has salted a plain password, so its hash differs again.
+        public var afterImport: Request { Request(source: source, vhost: vhost, takesPasswords: false) }
+
         /// Reads the broker and compares it. Throws `EndpointError.notBegun` if the source does not fit `vhost`.
         public func compare(with endpoint: any Inspecting) async throws(EndpointError) -> DefinitionsComparison {
             try DefinitionsComparison(self, try await .read(endpoint), broker: try await endpoint.capabilities())
@@ -35,6 +38,10 @@ public struct DefinitionsComparison: Hashable, Sendable {
 
     init(_ request: Request, _ here: DefinitionsSource, broker: EndpointCapabilities) throws(EndpointError) {
         let source = request.source.definitions
+        if source.areOfOneVhost, source.vhostsOfItems.contains(where: { $0 != nil }) {
+            throw .notBegun(
+                "the comparison", reason: "some items of \(request.source.name) name no vhost; add it to them")
+        }
         if source.areOfOneVhost, request.vhost == nil {
             throw .notBegun(
                 "the comparison", reason: "\(request.source.name) names no vhosts; choose the vhost to compare")
@@ -70,16 +77,17 @@ public struct DefinitionsComparison: Hashable, Sendable {
     ) {
         switch (old?.content, new?.content) {
         case (.setting(.user(let stored))?, .setting(.user(var user))?):
-            guard old?.fields["login"] == new?.fields["login"], user.passwordHash != stored.passwordHash else { return }
-            if request.takesPasswords {
-                old?.fields["hash"] = "this broker's"
-                new?.fields["hash"] = "the source's"
-            } else {
+            guard user.password != nil || user.passwordHash != stored.passwordHash else { return }
+            if !request.takesPasswords {
                 saltedUsers.append(user.name)
                 (user.password, user.passwordHash, user.hashingAlgorithm) = (
                     nil, stored.passwordHash, stored.hashingAlgorithm
                 )
                 new?.content = .setting(.user(user))
+                new?.fields["login"] = old?.fields["login"]
+            } else if old?.fields["login"] == new?.fields["login"] {
+                old?.fields["hash"] = "this broker's"
+                new?.fields["hash"] = "the source's"
             }
         case (_, .queue(var queue)?):
             let setting = Definition.ID(.vhostSetting, queue.vhost, Definition.defaultQueueType)
@@ -103,6 +111,9 @@ public struct DefinitionsComparison: Hashable, Sendable {
         let (item, id) = (difference.item, difference.item.id)
         if difference.isInBoth, id.kind == .queue || id.kind == .exchange {
             return "an existing \(id.kind.noun) keeps its settings; delete it first"
+        }
+        if id.kind == .vhost || id.kind == .user, ["", ".", ".."].contains(item.title) {
+            return "the management API cannot address this name"
         }
         if let lack = lack(of: item) { return "\(broker.productTitle) \(lack)" }
         var needed = id.vhost.isEmpty || id.kind == .vhost ? [] : [Definition.ID(.vhost, id.vhost)]

@@ -7,7 +7,7 @@ extension Panel {
     public static let definitions = Panel(
         "definitions", tab: "Definitions", summary: "export, compare and import definitions",
         needs: [.tag(.administrator)], isPerVhost: false,
-        freshness: { $0.comparison.value == nil ? Freshness($0.monitor.overview) : Freshness($0.comparison) },
+        freshness: comparisonFreshness,
         listing: differenceListing, detail: differenceDetail, draw: drawDefinitions,
         actions: [.importDefinitions], listActions: [.exportDefinitions, .compareWithFile, .compareWithBroker])
 }
@@ -126,4 +126,12 @@ private func drawDefinitions(_ state: ConsoleState, _ canvas: inout Canvas) {
             row += 1
         }
     }
+}
+
+/// A comparison is not refreshed by itself.
+private func comparisonFreshness(_ state: ConsoleState) -> Freshness {
+    guard state.comparison.value != nil else { return Freshness(state.monitor.overview) }
+    var freshness = Freshness(state.comparison)
+    freshness.isFrozen = true
+    return freshness
 }

@@ -74,7 +74,7 @@ extension Mutation {
             perform: { context throws(EndpointError) in
                 try await context.endpoint.declareExchange(vhost: id.vhost, name: id.name, settings: settings)
                 return .accepted
-            })
+            }, creates: .exchange(id))
     }
 
     /// Deletes an exchange with its bindings.
@@ -157,7 +157,8 @@ extension Form {
             "Publish to \(exchange.name.isEmpty ? "the default exchange" : exchange.name)", verb: "Publish",
             fields: [
                 exchange.name.isEmpty ? .text("key", key).completing(.queues(in: exchange.vhost)) : .text("key", key),
-                .text("body"), .flag("persistent", true), .text("type", "text/plain"),
+                .text("body"), .flag("persistent", true),
+                .suggestion("content type", "text/plain").completing(.fixed(["application/json", "text/plain"])),
                 .text("headers").hint("name=value pairs with spaces between them"),
             ], at: now
         ) { fields throws(Problem) in

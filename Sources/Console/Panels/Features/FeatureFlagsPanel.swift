@@ -104,7 +104,7 @@ private let flagListing: Listing = Listing(
     unlisted: { ObjectRef(.featureFlags, ObjectID(vhost: "", name: $0.name)) },
     totals: { rows in
         let count = rows.count(where: \.isProblem)
-        return count == 0 ? "" : "\(count) to enable before an upgrade"
+        return rows.isEmpty ? "" : "\(count == 0 ? "none" : "\(count)") to enable before an upgrade"
     },
     rows: { flags, _ in flags.map(FeatureFlagRows.row) })
 

@@ -7,8 +7,8 @@ extension Form {
         let rates = "\(TailOrder.rates.lowerBound) to \(TailOrder.rates.upperBound)"
         let fields: [Field] = [
             .text("key", order.key).hint(
-                "Empty: all messages that reach a queue. Or a routing key; on a topic exchange a pattern, such as "
-                    + "order.*.eu. A temporary queue gets copies; consumers lose nothing."),
+                "Empty: all messages that reach a queue. Or a routing key; on a topic exchange a pattern, with * for "
+                    + "one word and # for any number. A temporary queue gets copies; consumers lose nothing."),
             .suggestion("per second", "\(order.rate)").hint("At most this many, \(rates). The others are skipped."),
             .flag("unroutable", order.takesUnroutable).hint(
                 "Also show messages that reach no queue. This changes routing: publishers no longer get them back."),

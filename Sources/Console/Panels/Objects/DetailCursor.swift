@@ -16,9 +16,20 @@ struct DetailCursor: Sendable {
         link ?? (lines.indices.contains(line) ? lines[line].link : nil)
     }
 
-    /// Moves by some lines, and stops at the first or the last one.
+    /// Moves by some lines, and stops at the first or the last one. The selection shows only on a line with a link, so a
+    /// single step goes to the next such line on the screen, or else scrolls.
     mutating func move(by step: Int, in lines: [ObjectDetail.Line], height: Int) {
-        select(line: line.addingReportingOverflow(step).partialValue, in: lines, height: height)
+        var wanted = line.addingReportingOverflow(step).partialValue
+        if abs(step) == 1 {
+            let first = top(height: height, count: lines.count)
+            while (first..<min(first + height, lines.count)).contains(wanted), lines[wanted].link == nil {
+                wanted += step
+            }
+            guard lines.indices.contains(wanted) || !lines.indices.contains(line) || lines[line].link == nil else {
+                return
+            }
+        }
+        select(line: wanted, in: lines, height: height)
     }
 
     /// Moves to the head of the next part, or of the one before; past the last comes the first.

@@ -32,7 +32,8 @@ extension ObjectList {
             return Table.Column(
                 column.title,
                 width: whole.map { .fixed($0[place]) } ?? (column.isName ? .flexible(minimum: name) : .fixed(own)),
-                alignment: column.alignsRight ? .right : .left, priority: all ? place : column.priority,
+                alignment: column.alignsRight ? .right : .left,
+                priority: isLeftOut ? .max : all ? place : column.priority,
                 isPinned: column.isName)
         }
     }

@@ -42,6 +42,8 @@ struct ObjectList: Sendable {
     private var markedFrom: ObjectRef?
     /// Whether the user has chosen a row. Until then, the first row is always selected.
     private var isChosen = false
+    /// An object that the user has just created. It is selected once it is listed, unless the user selects another first.
+    var awaited: ObjectRef?
     /// Where to put the selection when another page arrives.
     private var landing = Landing.stay
 
@@ -82,6 +84,7 @@ struct ObjectList: Sendable {
         }
         hasSeveralVhosts = rows.contains { $0.ref.id.vhost != rows[0].ref.id.vhost }
         settleSelection()
+        if !frozen, let awaited, let row = rows.firstIndex(where: { $0.ref == awaited }) { select(row: row) }
     }
 
     private mutating func settleSelection() {
@@ -109,14 +112,14 @@ struct ObjectList: Sendable {
     /// Selects the row at an index, or the nearest row.
     mutating func select(row: Int) {
         guard !rows.isEmpty else { return }
-        isChosen = true
+        (isChosen, awaited) = (true, nil)
         cursor = min(max(0, row), rows.count - 1)
         selection = rows[cursor].ref
         window.release()
     }
 
     /// Keeps the selected object selected when rows move, because the user is working with it.
-    mutating func keepSelection() { isChosen = true }
+    mutating func keepSelection() { (isChosen, awaited) = (true, nil) }
 
     /// Selects the first row of the next page, or the last one of the previous page, once it arrives.
     mutating func land(afterTurning step: Int) { landing = step > 0 ? .first : .last }

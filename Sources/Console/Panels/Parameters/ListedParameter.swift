@@ -52,13 +52,6 @@ extension ListedParameter: Filterable {
 }
 
 extension JSONValue {
-    /// The value as JSON in one line.
-    var json: String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        // Only a number that is not finite cannot be encoded.
-        return (try? encoder.encode(self)).map { String(decoding: $0, as: UTF8.self) } ?? description
-    }
 
     /// This edited value with the passwords that were hidden when it was `shown`. A part that was not edited gets its
     /// `stored` value back. Nil if an edited part still has a hidden password: it must not go to another address.
@@ -92,7 +85,7 @@ extension JSONValue {
             }.joined()
             return .string(
                 text.replacing(":\(String.hiddenPassword)@", with: ":\(escaped)@")
-                    .replacing("password=\(String.hiddenPassword)", with: "password=\(escaped)"))
+                    .replacing("=\(String.hiddenPassword)", with: "=\(escaped)"))
         case .array(let values): return .array(values.map { $0.filling(password: password) })
         case .object(let fields): return .object(fields.mapValues { $0.filling(password: password) })
         case .null, .bool, .integer, .number: return self

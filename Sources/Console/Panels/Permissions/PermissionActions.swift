@@ -191,13 +191,4 @@ extension Form {
     private static func expression(_ label: String, _ known: String?, _ meaning: String) -> Field {
         (known.map { Field.text(label, $0) } ?? .suggestion(label, ".*")).hint("\(meaning): \(expressionHint)")
     }
-
-    private static func check(expression: String, field: Int) throws(Problem) {
-        do throws(PolicyPattern.Problem) {
-            _ = try PolicyPattern(expression)
-        } catch {
-            // If only Warren does not support the expression, let the broker decide.
-            if !error.isOnlyHere { throw Problem(field, "invalid expression: \(error.problem) at \(error.offset)") }
-        }
-    }
 }

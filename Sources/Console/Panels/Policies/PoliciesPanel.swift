@@ -8,7 +8,7 @@ extension Panel {
         "policies", tab: "Pol", key: "8", summary: "every policy", needs: [.policies],
         resources: [.list(.policies), .list(.everyQueue)], hides: .otherVhosts, refusal: policyRefusal,
         write: writePolicies,
-        listing: policyListing, detail: policyDetail, actions: [.setPolicy, .clearPolicy])
+        listing: policyListing, detail: policyDetail, actions: [.editPolicy, .clearPolicy], listActions: [.setPolicy])
 }
 
 extension PolledList<[PolicyInfo]> {

@@ -4,16 +4,17 @@ import Terminal
 
 extension Action {
     static let setPolicy = Action(
-        name: "set-policy", defaultKeys: ["c"], label: "set",
-        description: "create a policy or an operator policy, or edit the open one",
-        group: .change, isDangerous: true, needs: [.policies, .tag(.policymaker), .editablePolicy], footerRank: 2,
-        run: { state in
-            state.list.keepSelection()
-            // If a policy is open, change it; in the list, create a new one.
-            let known = state.openPolicy
-            let vhost = state.pageRequest.vhost ?? known?.vhost ?? "/"
-            return state.open(.setPolicy(known, vhost: vhost, endpoint: state.monitor.capabilities, at: state.now))
-        })
+        name: "set-policy", defaultKeys: ["c"], label: "add",
+        description: "add a policy or an operator policy",
+        group: .change, isDangerous: true, needs: [.policies, .tag(.policymaker)], footerRank: 2,
+        run: { $0.openPolicyForm(nil) })
+
+    static let editPolicy = Action(
+        name: "edit-policy", defaultKeys: ["e"], label: "edit",
+        description: "change the pattern, the priority or the settings",
+        group: .change, isDangerous: true, needsSelection: true,
+        needs: [.policies, .tag(.policymaker), .editablePolicy], footerRank: 2, naming: .target,
+        run: { state in state.act(on: state.targetPolicy) { $0.openPolicyForm($1) } })
 
     static let clearPolicy = Action(
         name: "clear-policy", defaultKeys: [.control("d")], label: "clear",
@@ -38,16 +39,20 @@ extension Need {
     }
 
     fileprivate static let editablePolicy = Need { state in
-        guard let policy = state.openPolicy else { return nil }
+        guard let policy = state.targetPolicy else { return nil }
         guard !policy.canBeTyped else { return operatorIfSelected.refusal(state) }
         return "\(policy.name) contains control characters or values that the form cannot edit"
     }
 }
 
 extension ConsoleState {
-    /// The open policy as it was listed.
-    fileprivate var openPolicy: PolicyInfo? {
-        monitor.policies.value?.first { $0.ref == list.opened }
+    /// The selected or open policy as it was listed.
+    fileprivate var targetPolicy: PolicyInfo? { monitor.policies.value?.first { $0.ref == list.target } }
+
+    fileprivate mutating func openPolicyForm(_ known: PolicyInfo?) -> [Effect] {
+        let vhost = known?.vhost ?? pageRequest.vhost ?? targetPolicy?.vhost ?? "/"
+        let all = monitor.policies.value ?? []
+        return open(.setPolicy(known, vhost: vhost, among: all, endpoint: monitor.capabilities, at: now))
     }
 }
 
@@ -68,7 +73,7 @@ extension Mutation {
                     try await context.endpoint.setPolicy(policy)
                 }
                 return .accepted
-            })
+            }, creates: policy.ref)
     }
 
     /// Clears a policy.
@@ -103,7 +108,8 @@ extension Mutation {
 extension Form {
     /// Sets a new policy, or changes a known one.
     static func setPolicy(
-        _ known: PolicyInfo?, vhost: String, endpoint: EndpointCapabilities?, at now: Duration
+        _ known: PolicyInfo?, vhost: String, among all: [PolicyInfo] = [], endpoint: EndpointCapabilities?,
+        at now: Duration
     ) -> Form {
         let targets = endpoint?.policyTargets ?? ["queues", "exchanges", "all"]
         let others = [known?.appliesTo].compactMap { $0 }.filter { !targets.contains($0) }
@@ -120,15 +126,9 @@ extension Form {
                 .arguments("definition", known?.definition ?? [:], known: .policyKeys),
             ] + (choosesKind ? [kind] : []), at: now
         ) { fields throws(Problem) in
-            if fields[0].text.isEmpty { throw Problem(0, "a policy needs a name") }
-            if fields[0].text.utf8.count > 255 { throw Problem(0, "a name has at most 255 bytes") }
+            try check(newName: fields[0].text, field: 0, of: "policy", taken: [])
             if fields[1].text.isEmpty { throw Problem(1, "a vhost is needed; the default one is \"/\"") }
-            do throws(PolicyPattern.Problem) {
-                _ = try PolicyPattern(fields[2].text)
-            } catch {
-                // If only Warren does not support the pattern, let the broker decide.
-                if !error.isOnlyHere { throw Problem(2, "invalid pattern: \(error.problem) at \(error.offset)") }
-            }
+            try check(expression: fields[2].text, field: 2)
             guard let priority = Int(fields[4].text) else {
                 throw Problem(4, "enter a whole number; the highest priority applies")
             }
@@ -143,6 +143,9 @@ extension Form {
             policy.isOperator = known?.isOperator ?? (choosesKind && fields[6].isOn)
             if policy.isOperator, policy.appliesTo == "exchanges" {
                 throw Problem(3, "an operator policy applies only to queues")
+            }
+            if policy.ref != known?.ref, all.contains(where: { $0.ref == policy.ref }) {
+                throw Problem(0, "this \(policy.ref.noun) exists; select it in the list to edit it")
             }
             return .setPolicy(policy)
         }

@@ -71,15 +71,19 @@ extension ConsoleState {
             ? "Deletes \(figure(ready)) ready; \(figure(unacked)) unacked stay"
             : "Deletes them with \(figure(ready)) ready and \(figure(unacked)) unacked"
         let held = marked.reduce(0) { $0 &+ $1.heldBack }
-        var others = BlastRadius.sentences(heldBack: held)
+        var others = BlastRadius.sentences(heldBack: held, isPurge: verb == "purge")
         if let leftOut, let reason = refusal(leftOut) {
             let rest = all.count - marked.count - 1
             let more = rest > 0 ? ", and \(Figures.exact(rest)) more" : ""
             others.append("Left out: \(leftOut.name) (\(reason))\(more).")
         }
+        // On a broker with many queues, a row may have only its counts: it may be a stream, or hold messages back.
+        let unchecked = marked.count { monitor.hasOnlyCounts(of: $0.id) }
         let isMuch = ready &+ unacked &+ held > BlastRadius.typedNameLimit
         let typingReason: String? =
-            unknown > 0 ? "No message count for \(words(unknown))" : isMuch ? "Many messages" : nil
+            unknown > 0
+            ? "No message count for \(words(unknown))"
+            : isMuch ? "Many messages" : unchecked > 0 ? "\(words(unchecked)) not checked yet" : nil
         ask(
             BulkDialog(
                 "\(verb.capitalizedFirst) \(count)?",
@@ -102,7 +106,10 @@ extension Form {
         return Form(
             "Declare a queue", verb: "Declare",
             fields: [
-                .text("name"), .vhost(vhost), .choice("type", endpoint?.queueTypes ?? ["classic"]),
+                .text("name"), .vhost(vhost),
+                .choice("type", endpoint?.queueTypes ?? ["classic"]).following { fields in
+                    vhosts.first { $0.name == fields[1].text }?.defaultQueueType
+                },
                 .flag("durable", true),
                 .flag("auto-delete", false), .arguments("arguments", known: .queueArguments),
             ], at: now

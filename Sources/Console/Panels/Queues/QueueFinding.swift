@@ -53,6 +53,8 @@ enum QueueFinding: Hashable, Sendable {
     static func all(
         of queue: QueueInfo, limit: UnackedLimit?, seen points: Ring<QueuePoint>, replicas: [ReplicaStatus] = []
     ) -> [QueueFinding] {
+        // A tail holds its deliveries while the user reads a message.
+        if queue.name.hasPrefix(TailOrder.queuePrefix) { return [] }
         var findings: [QueueFinding] = []
         if let state = queue.state, !QueueRow.worksInState(state) { findings.append(.down(state: state)) }
         if let stalled = stalled(queue, limit, points) { findings.append(stalled) }

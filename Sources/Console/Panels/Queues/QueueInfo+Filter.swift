@@ -13,6 +13,7 @@ extension QueueInfo: Filterable {
         .count("ready", "messages waiting for a consumer", \.messagesReady),
         .count("unacked", "deliveries not acknowledged", \.messagesUnacknowledged).shown(as: "UNACK"),
         .count("total", "all messages: ready, unacknowledged, delayed, dead letters", \.messages),
+        .count("held", "delayed messages and dead letters together", \.heldBack),
         .count("delayed", "messages that wait for a delayed retry", \.messagesDelayed),
         .count("returned", "ready messages that were delivered before", \.messagesReturned),
         .count("dead-letters", "dead letters that their target has not confirmed", \.messagesDeadLettered),

@@ -107,7 +107,9 @@ extension QueueInfo {
 
 extension BlastRadius {
     /// The sentence for messages that a purge or a deletion destroys although they are not ready; none without any.
-    static func sentences(heldBack count: Int) -> [String] {
-        count > 0 ? ["Also deleted: \(Figures.messages(count)) delayed for a retry or kept as dead letters."] : []
+    /// A purge deletes dead letters on RabbitMQ 4.3.6, but not on 3.10.8.
+    static func sentences(heldBack count: Int, isPurge: Bool = false) -> [String] {
+        let verb = isPurge ? "May also delete" : "Also deleted"
+        return count > 0 ? ["\(verb): \(Figures.messages(count)) delayed for a retry or kept as dead letters."] : []
     }
 }

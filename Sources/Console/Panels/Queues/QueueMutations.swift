@@ -15,7 +15,7 @@ extension Mutation {
             perform: { context throws(EndpointError) in
                 try await context.endpoint.declareQueue(vhost: id.vhost, name: id.name, settings: settings)
                 return .accepted
-            })
+            }, creates: .queue(id))
     }
 
     /// Removes a queue's ready messages.
@@ -63,7 +63,7 @@ extension BlastRadius {
     static func purging(_ queue: QueueInfo) -> BlastRadius {
         BlastRadius(lostMessages: queue.messagesReady.map { $0 &+ queue.heldBack }) { age in
             var sentences = ["\(number(queue.messagesReady)) ready will be deleted (\(age))."]
-            sentences += Self.sentences(heldBack: queue.heldBack)
+            sentences += Self.sentences(heldBack: queue.heldBack, isPurge: true)
             if queue.messagesUnacknowledged != 0 {
                 sentences.append(
                     "\(number(queue.messagesUnacknowledged)) unacked stay with their consumers and may be requeued.")

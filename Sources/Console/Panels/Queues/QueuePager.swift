@@ -95,7 +95,7 @@ struct QueuePager: ListArranger {
             }
         }
         if list.problemsOnly, counted != nil {
-            let unread = page.items.count { $0.messages != 0 && state.monitor.hasOnlyCounts(of: $0.id) }
+            let unread = page.items.count { state.monitor.hasOnlyCounts(of: $0.id) }
             if unread > 0 { parts.append(("\(Figures.exact(unread)) not checked yet", .warning)) }
         }
         parts += counted?.summary(state) ?? []

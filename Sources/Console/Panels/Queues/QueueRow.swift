@@ -13,10 +13,12 @@ final class QueueRow: Sendable {
     /// What deserves attention, the worst first.
     let findings: [QueueFinding]
 
-    init(_ queue: QueueInfo, seen points: Ring<QueuePoint>, replicas: [ReplicaStatus] = [], hasOnlyCounts: Bool = false) {
+    init(_ queue: QueueInfo, seen points: Ring<QueuePoint>, replicas: [ReplicaStatus] = [], hasOnlyCounts: Bool = false)
+    {
         self.queue = queue
         unackedLimit = UnackedLimit(queue.consumerDetails)
-        findings = hasOnlyCounts ? [] : QueueFinding.all(of: queue, limit: unackedLimit, seen: points, replicas: replicas)
+        findings =
+            hasOnlyCounts ? [] : QueueFinding.all(of: queue, limit: unackedLimit, seen: points, replicas: replicas)
     }
 
     /// Whether the queue needs attention.

@@ -40,14 +40,14 @@ enum QueueRows {
             consumers),
         ObjectColumn(
             title: "60s", meaning: "messages ready over the last 60 seconds", width: 7,
-            wider: [(wide, 12), (140, 24)], priority: 6, cell: depth),
+            wider: [(wide, 12), (140, 16), (180, 24)], priority: 6, cell: depth),
         column(.text("FEAT", 4, 7, "D durable, A auto-delete, X exclusive, + other arguments", from: wide)) {
             Cell(features($0.queue), .dim)
         },
         column(.figure("TOTAL", 6, 8, "ready, unacknowledged and held together", from: wide, by: .messages)) {
             count($0.queue.messages)
         },
-        column(.figure("HELD", 5, 14, "messages that a quorum queue delays or keeps as dead letters", from: 140)) {
+        column(.figure("HELD", 5, 9, "messages that a quorum queue delays or keeps as dead letters", from: 140)) {
             $0.queue.heldBack > 0 ? count($0.queue.heldBack) : Cell("")
         },
         column(.figure("BYTES", 6, 10, "size of the message bodies", from: wide)) {

@@ -11,7 +11,7 @@ extension Panel {
         detailHeight: QueueDetailView.paneRows, drawDetail: QueueDetailView.draw,
         actions: [.purgeQueue, .deleteQueue, .undo, .getMessages, .move, .bind, .publish],
         listActions: [.mark, .markRange, .markAll, .invertMarks, .declareQueue],
-        detailActions: [.addReplica, .removeReplica, .transferLeader], noTarget: "no queue is selected",
+        detailActions: [.unbind, .addReplica, .removeReplica, .transferLeader], noTarget: "no queue is selected",
         afterAnswer: { $0.updateQueuesInBackground() }, afterEvent: { $0.requestSelectedQueue() })
 }
 

@@ -26,7 +26,7 @@ extension RowWords {
             return "no statistics from the broker yet."
         }
         if queue.isStream, ready > 0, queue.consumers == 0 {
-            return "\(Figures.exact(ready)) messages in the stream; no consumer is attached."
+            return "\(Figures.messages(ready)) in the stream; no consumer is attached."
         }
         let consumers =
             switch queue.consumers {

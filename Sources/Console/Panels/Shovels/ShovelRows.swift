@@ -5,8 +5,12 @@ enum ShovelRows {
     static let columns: [ObjectColumn] = [
         .name("SHOVEL", 14, "the shovel's name; a static one, from a configuration file, with its node"),
         .text("STATE", 10, 0, "running, starting, flow (slowed down), terminated …; no status: no node reports it"),
-        .text("SOURCE", 18, 1, "the queue or exchange that it takes messages from"),
-        .text("DESTINATION", 18, 2, "the queue or exchange that it publishes to"),
+        ObjectColumn(
+            title: "SOURCE", meaning: "the queue or exchange that it takes messages from", width: 18,
+            wider: [(150, 28)], priority: 1),
+        ObjectColumn(
+            title: "DESTINATION", meaning: "the queue or exchange that it publishes to", width: 18, wider: [(150, 28)],
+            priority: 2),
         .figure("MOVED", 6, 3, "messages moved since it started"),
         .figure("PEND", 5, 6, "messages that it holds until the destination takes more"),
         .text("FROM", 24, 5, "the source's broker"),

@@ -45,6 +45,8 @@ struct UserChange: Hashable, Sendable {
     let isNew: Bool
     let password: Password
     let tags: [String]
+    /// Whether the tags are as the form has shown them. The stored ones then stay: they may have been revoked meanwhile.
+    var keepsTags = false
     let limits: LimitChanges
 
     /// What the change does to a console that is logged in as this user; empty if that can go on.
@@ -65,6 +67,7 @@ struct UserChange: Hashable, Sendable {
         let stored = try await endpoint.settings([.user], vhost: nil, name: name).users.first
         if isNew, stored != nil { throw .notBegun("the change", reason: "user '\(name)' exists already") }
         if !isNew, stored == nil { throw .notFound("user '\(name)'") }
+        let tags = (keepsTags ? stored?.tags : nil) ?? tags
         var user = UserInfo(name: name, tags: tags)
         switch password {
         case .kept: (user.passwordHash, user.hashingAlgorithm) = (stored?.passwordHash ?? "", stored?.hashingAlgorithm)
@@ -97,8 +100,8 @@ extension Mutation {
             didEnd: { state, result in
                 guard change.isNew, case .success = result else { return }
                 let key = state.keyName(of: .userPermissions)
-                state.receipt?.text += "; it has no access yet: select it and press \(key)"
-            })
+                state.receipt?.text += "; it has no access yet: press \(key)"
+            }, creates: .user(change.name))
     }
 
     /// Deletes a user. Its name must be typed if the console is logged in with it.
@@ -171,8 +174,9 @@ extension Form {
             guard hasNone else { throw Problem(first, "type a password, or switch on \"no password\"") }
             password = .removed
         }
+        let tags = tags(fields[first + 3].text)
         return UserChange(
-            name: name, isNew: known == nil, password: password, tags: tags(fields[first + 3].text),
+            name: name, isNew: known == nil, password: password, tags: tags, keepsTags: tags == known?.tags,
             limits: try LimitChanges(fields, of: name, known: known?.limits ?? [:]))
     }
 }

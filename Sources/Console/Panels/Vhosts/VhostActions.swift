@@ -49,7 +49,7 @@ extension Mutation {
                 if let metadata { try await endpoint.set([.vhost(metadata)]) }
                 try await limits.send(to: endpoint, as: Setting.vhostLimit)
                 return .accepted
-            })
+            }, creates: .vhost(name))
     }
 
     /// Deletes a vhost, after its name was typed.
@@ -86,7 +86,7 @@ extension BlastRadius {
                 "\(Figures.counted(queues, "queue")) with \(messages.map(Figures.messages) ?? "an unknown number of messages") "
                     + "will be deleted (\(age)).",
                 "\(Figures.counted(connections, "connection")) will be closed.",
-                "Also deleted: \(Figures.counted(exchanges, "exchange")), \(settings) policies and parameters"
+                "Also deleted: \(Figures.counted(exchanges, "exchange")), \(settings) policies, limits and parameters"
                     + (users.isEmpty ? "." : ", and the permissions of \(Figures.some(users))."),
                 "This cannot be undone.",
             ]
@@ -128,7 +128,13 @@ extension Form {
                 name: name, description: text("description") ?? "", tags: tags(text("tags") ?? ""),
                 defaultQueueType: text("queue type").flatMap { $0 == brokersDefault ? nil : $0 })
             let limits = try LimitChanges(fields, of: name, known: known?.limits ?? [:])
-            return .setVhost(name, describes ? metadata : nil, limits, isNew: known == nil)
+            // What the user has not changed is not written: another administrator may have changed it meanwhile.
+            let shown = known.map {
+                VhostMetadata(
+                    name: name, description: $0.info.description ?? "", tags: $0.info.tags ?? [],
+                    defaultQueueType: $0.info.defaultQueueType)
+            }
+            return .setVhost(name, describes && metadata != shown ? metadata : nil, limits, isNew: known == nil)
         }
     }
 }
