@@ -41,11 +41,17 @@ extension RemoteEndpoint {
 
     /// Binds a queue or an exchange to an exchange.
     public func bind(_ binding: BindingInfo) async throws(EndpointError) {
-        try await send(
-            Transport.Request(
-                method: .POST, path: Self.path(between: binding), resource: Self.title(binding), doing: "adding",
-                body: try Transport.encode(
-                    BindBody(routingKey: binding.routingKey, arguments: binding.arguments))))
+        let body = try Transport.encode(BindBody(routingKey: binding.routingKey, arguments: binding.arguments))
+        do throws(EndpointError) {
+            try await send(
+                Transport.Request(
+                    method: .POST, path: Self.path(between: binding), resource: Self.title(binding), doing: "adding",
+                    body: body))
+        } catch .notFound {
+            // The broker does not say which end is missing.
+            let destination = "\(binding.destinationType.rawValue) '\(binding.destination)'"
+            throw .notFound("exchange '\(binding.source)' or \(destination) in vhost '\(binding.vhost)'")
+        }
     }
 
     /// Removes a binding. A binding that the broker did not list has no properties key, so the broker is asked for the

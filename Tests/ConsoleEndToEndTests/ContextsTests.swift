@@ -90,7 +90,8 @@ struct ContextsTests {
         let broker = try await TestBroker.rabbitMQ(
             release, plugins: ["rabbitmq_auth_backend_oauth2"],
             config: tls.flatMap { ["ssl_options.\($0)", "management.ssl.\($0)"] } + [
-                "listeners.ssl.local = 127.0.0.1:\(amqps)", "management.ssl.ip = 127.0.0.1",
+                "listeners.ssl.local = 127.0.0.1:\(amqps)", "ssl_handshake_timeout = 60000",
+                "management.ssl.ip = 127.0.0.1",
                 "management.ssl.port = \(https)",
                 "auth_backends.1 = rabbit_auth_backend_oauth2", "auth_backends.2 = internal",
                 "auth_oauth2.resource_server_id = rabbitmq", "auth_oauth2.signing_keys.test = \(key).pem",

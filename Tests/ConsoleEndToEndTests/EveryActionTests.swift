@@ -122,7 +122,7 @@ struct EveryActionTests {
         #expect(holding.held == 2 && holding.ready == 0)
         try terminal.press("4")
         try await terminal.wait(for: "a connection") { screen in
-            screen.contains { $0.hasPrefix(">127.0.0.1:") }
+            screen.contains { $0.hasPrefix(">Pika 127.0.0.1:") }
         }
         try terminal.press("x")
         try await terminal.wait(forText: "loses 1 channel")

@@ -160,6 +160,7 @@ struct EncryptedMoveTests {
         let port = try FreePort.next()
         try """
         [{rabbit, [{ssl_listeners, [{"127.0.0.1", \(port)}]},
+                   {ssl_handshake_timeout, 60000}, % A busy machine needs more than the default 5 s.
                    {ssl_options, [{cacertfile, "\(certificates)/authority.pem"}, {certfile, "\(certificates)/server.pem"},
                                   {keyfile, "\(certificates)/server.key"},
                                   {verify, verify_peer}, {fail_if_no_peer_cert, true}]}]}].

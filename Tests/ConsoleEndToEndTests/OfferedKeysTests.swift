@@ -121,7 +121,7 @@ private struct Walk {
 
     /// All actions of a place that have a key, without quit and suspend. Actions that remove the object come last.
     private func actions(in place: Place) -> [Action] {
-        let away: [Action] = [.deleteQueue, .undo, .deleteExchange, .clearPolicy, .closeConnection]
+        let away: [Action] = [.unbind, .deleteQueue, .undo, .deleteExchange, .clearPolicy, .closeConnection]
         let actions = Action.all.filter { action in
             action.places.contains(place) && !action.defaultKeys.isEmpty && ![.quit, .suspend].contains(action)
         }

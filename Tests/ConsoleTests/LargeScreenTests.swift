@@ -79,3 +79,10 @@ func spareRoom() throws {
     let lines = try Fixture.console(columns: 160, rows: 48, monitor: monitor, panel: .policies).lines
     #expect(lines[6].hasSuffix("dead-letter-exchange=orders.dead.letters max-length=100000 overflow=reject-publish"))
 }
+
+@Test("no taller screen has fewer rows for a list or for messages than 80×24", arguments: 25...70)
+func tallerScreenKeepsRows(rows: Int) {
+    let (small, large) = (Size(columns: 80, rows: 24), Size(columns: 120, rows: rows))
+    #expect(ListLayout(large).rowCount >= ListLayout(small).rowCount)
+    #expect(MessagesLayout(large).rows.count >= MessagesLayout(small).rows.count)
+}

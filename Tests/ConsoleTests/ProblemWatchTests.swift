@@ -104,6 +104,16 @@ import Testing
         #expect(Attention(watcher.state).items.contains { $0.isStuck && $0.opens.name == "stuck" })
     }
 
+    @Test("a problem that appears outside the listed queues is told when the whole list is back")
+    func backFromScope() throws {
+        var watcher = try Watcher()
+        watcher.vhost = "other"
+        #expect(watcher.pass(30).isEmpty)
+        watcher.addUnreadQueue("meanwhile")
+        watcher.vhost = nil
+        #expect(watcher.pass(15).flatMap(\.lines) == ["production: meanwhile: 7 ready, but no consumer is attached."])
+    }
+
     @Test("while the board is open a new problem of another context is told, but not those that it opened with")
     func board() throws {
         var state = try ContextFixture.board(notify: Notify())

@@ -31,6 +31,8 @@ struct ProblemWatch: Sendable {
 
     private struct Samples {
         var scope: String
+        /// The earlier scopes, each with its count and beginning, and the time when it was left.
+        var earlier: [String: (count: Int, beganAt: Duration, leftAt: Duration)] = [:]
         var count = 0
         var beganAt: Duration
         var sampledAt = Duration.zero
@@ -38,6 +40,14 @@ struct ProblemWatch: Sendable {
         var present: Set<Problem.Key> = []
         /// The problems that were told or were there before, each with the time when it was last seen.
         var known: [Problem.Key: Duration] = [:]
+
+        /// Turns to another scope. If that was left a short time ago, as for a filter, its problems are still known, and
+        /// those that have come meanwhile are new.
+        mutating func turn(to other: String, at now: Duration) {
+            earlier[scope] = (count, beganAt, now)
+            earlier = earlier.filter { now - $0.value.leftAt < ProblemWatch.memory }
+            (scope, count, beganAt) = (other, earlier[other]?.count ?? 0, earlier[other]?.beganAt ?? now)
+        }
     }
 
     static let memory: Duration = .seconds(5 * 60)
@@ -71,7 +81,7 @@ struct ProblemWatch: Sendable {
     /// Whether the last sample of its source has a problem.
     func isPresent(_ found: Found) -> Bool { sources[found.source]?.present.contains(found.problem.key) == true }
 
-    /// Takes the problems of a sample, unless it has been seen. With another `scope` the source begins again.
+    /// Takes the problems of a sample, unless it has been seen. With a new `scope` the source begins again.
     /// `firstLook` is the time that the source needs to look at all its objects once.
     mutating func see(
         _ source: Source, scope: String = "", firstLook: Duration = .zero, sampledAt: Duration, at now: Duration,
@@ -79,7 +89,7 @@ struct ProblemWatch: Sendable {
     ) {
         guard isNew(source, sampledAt: sampledAt) else { return }
         var samples = sources.removeValue(forKey: source) ?? Samples(scope: scope, beganAt: now)
-        if samples.scope != scope { (samples.scope, samples.count, samples.beganAt) = (scope, 0, now) }
+        if samples.scope != scope { samples.turn(to: scope, at: now) }
         samples.count += 1
         samples.sampledAt = sampledAt
         let waited = Set(waiting.filter { $0.source == source }.map(\.problem.key))

@@ -15,11 +15,16 @@ struct MessagesLayout {
     /// The open message.
     let page: Range<Int>
 
+    /// The rows between tabs and footer at 80×24: the preview leaves the list at least these.
+    private static let standardBody = ChromeLayout(Size(columns: 80, rows: 24)).body.count
+
     init(_ size: Size) {
         let body = ChromeLayout(size).body
         (title, figures) = (body.lowerBound, body.lowerBound + 1)
         page = body.dropFirst()
-        preview = size.rows >= ListLayout.previewHeight ? body.suffix(body.count / 2) : nil
+        preview =
+            size.rows >= ListLayout.previewHeight
+            ? body.suffix(min(body.count / 2, body.count - Self.standardBody)) : nil
         let list = body.dropLast(preview?.count ?? 0).dropFirst(3)
         words = list.suffix(list.count >= 8 ? 2 : 1)
         rows = list.dropLast(words.count)

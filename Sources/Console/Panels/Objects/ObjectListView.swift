@@ -142,10 +142,10 @@ enum ObjectListView {
         }
     }
 
-    /// Draws the first lines of a detail, in two columns if there is room.
+    /// Draws the first lines of a detail, in columns if there is room.
     private static func draw(_ detail: ObjectDetail, _ state: ConsoleState, _ rows: Range<Int>, _ canvas: inout Canvas)
     {
-        let columns = canvas.size.columns >= 100 ? 2 : 1
+        let columns = ObjectDetailView.columnCount(detail, canvas.size)
         let width = (canvas.size.columns - 2) / columns
         let height = rows.count - 1
         for (place, line) in detail.lines.prefix(height * columns).enumerated() {

@@ -22,8 +22,8 @@ private let userColumns: [ObjectColumn] = [
         column.wider = [(120, 44), (160, 80)]
         return column
     }(),
-    .figure("CONNS", 5, 3, "its limit of connections"),
-    .figure("CHANS", 5, 4, "its limit of channels, in all its connections"),
+    .figure("MAX-CONN", 8, 3, "its limit of connections"),
+    .figure("MAX-CHAN", 8, 4, "its limit of channels, in all its connections"),
 ]
 
 private let userListing = Listing(

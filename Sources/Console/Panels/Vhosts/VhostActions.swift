@@ -86,7 +86,7 @@ extension BlastRadius {
                 "\(Figures.counted(queues, "queue")) with \(messages.map(Figures.messages) ?? "an unknown number of messages") "
                     + "will be deleted (\(age)).",
                 "\(Figures.counted(connections, "connection")) will be closed.",
-                "Also deleted: \(Figures.counted(exchanges, "exchange")), \(settings) policies, limits and parameters"
+                "Also deleted: \(Figures.counted(exchanges, "exchange")), its policies, limits and parameters (\(settings))"
                     + (users.isEmpty ? "." : ", and the permissions of \(Figures.some(users))."),
                 "This cannot be undone.",
             ]

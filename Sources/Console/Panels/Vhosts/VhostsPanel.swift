@@ -73,8 +73,8 @@ private let vhostColumns: [ObjectColumn] = [
     .figure("READY", 5, 0, "messages that wait for a consumer"),
     .figure("UNACK", 5, 4, "deliveries that are not acknowledged yet"),
     .figure("USERS", 5, 3, "users with a permission in it"),
-    .figure("MAX CONN", 8, 1, "its limit of connections"),
-    .figure("MAX QUEUES", 10, 1, "its limit of queues"),
+    .figure("MAX-CONN", 8, 1, "its limit of connections"),
+    .figure("MAX-QUEUES", 10, 1, "its limit of queues"),
     .text("TAGS", 16, 6, "words for people and scripts"),
     {
         var column = ObjectColumn.text("DESCRIPTION", 16, 5, "a text for people")
