@@ -55,7 +55,7 @@ private struct Walk {
 
     /// Input for the empty fields of forms, by label.
     private static let inputs = [
-        "name": "walk.new", "queue": "walk.classic", "exchange": "walk", "to": "walk.target", "body": "by hand",
+        "name": "new", "queue": "walk.classic", "exchange": "walk", "to": "walk.target", "body": "by hand",
         "definition": "max-length=100000",
     ]
 
