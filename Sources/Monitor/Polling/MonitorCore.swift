@@ -61,6 +61,9 @@ struct MonitorCore: Sendable {
         refreshState(at: .zero)
     }
 
+    /// Which resources are stale: all that the passing of time changes in the state.
+    var staleness: [Bool] { poller.kinds.map { poller.isStale($0, at: state.time) } }
+
     /// Applies an event and updates the state. The caller must execute the returned actions.
     mutating func apply(_ event: Event, at now: Duration) -> [Poller.Action] {
         let actions = actions(for: event, at: now) + followFocus(at: now)

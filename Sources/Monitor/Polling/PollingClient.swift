@@ -121,6 +121,7 @@ public final class PollingClient: Sendable {
             for await event in events {
                 // Filtering all queues may take longer than typing the next letter.
                 if case .focus(let focus) = event, focus != latestFocus.withLock({ $0 }) { continue }
+                let before = core.staleness
                 let actions = core.apply(event, at: now)
                 current.withLock { $0 = core.poller.endpoint }
                 for action in actions {
@@ -132,6 +133,8 @@ public final class PollingClient: Sendable {
                         timer = wakeTask(at: time)
                     }
                 }
+                // Most timers only begin a request. For each state the console makes its rows and draws them.
+                if case .woken = event, core.staleness == before { continue }
                 publish(core.state)
             }
             timer?.cancel()
