@@ -2,7 +2,7 @@ import Management
 import Terminal
 
 extension ConsoleState {
-    /// Opens a form. If the broker refused the same form while the user was elsewhere, it has the typed text again.
+    /// Opens a form. If the broker refused this form while the user was elsewhere, the form gets its typed text back.
     mutating func open(_ form: Form) -> [Effect] {
         var form = form
         if let sent = sentForm, let reason = sent.form.refusal, form.sends(sent.mutation, with: sent.form.fields) {

@@ -1,6 +1,6 @@
 /// An item of a list that a ``Filter`` can select: a queue, a node …
 protocol Filterable: Sendable {
-    /// Its name: what a text or a `~regex` without a field is compared with.
+    /// Its name. A text or a `~regex` without a field is compared with the name, and with the row's columns of text.
     var filterName: String { get }
     /// Its fields, in the order of the help. Parsing, matching and the help are derived from this table.
     static var filterFields: [FilterField<Self>] { get }
