@@ -101,6 +101,7 @@ extension Channel {
         if !entry.isRelayed {
             queue.unackedCount &+= 1
             queue.unackedBytes &+= Int(entry.bodyBytes)
+            queue.unackedPersistentBytes &+= entry.persistentBytes
         } else {
             queue.relayedUnacked &+= 1
         }

@@ -19,6 +19,13 @@ extension EmbeddedEndpoint {
             by: request.sort.map { infos.sorted(by: $0, descending: request.descending) } ?? infos)
     }
 
+    /// Every queue with its figures. It is one page, because each page takes as long as all.
+    public func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
+        var whole = QueuePageRequest(vhost: vhost)
+        whole.pageSize = .max
+        return try await queues(whole).items
+    }
+
     /// Describes some queues, each once and by the node that knows most about it. `describe` gets the names of the nodes
     /// that are up.
     private func rows<Value: Sendable, Queues: Collection<Queue?> & SendableMetatype>(

@@ -55,6 +55,7 @@ extension Node {
         } else {
             queue.unackedCount -= 1
             queue.unackedBytes -= Int(entry.bodyBytes)
+            queue.unackedPersistentBytes -= entry.persistentBytes
             switch settlement {
             case .requeue where !queue.isDeleted: queue.requeue(entry)
             case .discard: reject(entry, of: queue)

@@ -38,6 +38,7 @@ final class Queue {
     /// Deliveries that this node's channels hold unacknowledged, without the relayed and the stale ones.
     @exclusivity(unchecked) var unackedCount = 0
     @exclusivity(unchecked) var unackedBytes = 0
+    @exclusivity(unchecked) var unackedPersistentBytes = 0
     /// Unacknowledged deliveries that another node has made, or that are stale; see `isStale`.
     @exclusivity(unchecked) var relayedUnacked = 0
     /// Marks the deliveries of this node's current term as leader: 0 or `QueueEntry.oddTerm`.

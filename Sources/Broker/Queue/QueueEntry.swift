@@ -126,6 +126,8 @@ struct QueueEntry: BitwiseCopyable {
     /// Bytes of the body in the message's own record in the journal: chunks are records of their own.
     @inline(__always)
     var journaledBodyBytes: Int { isChunked ? 0 : Int(bodyBytes) }
+    /// Bytes of the body if the message is persistent, otherwise 0.
+    var persistentBytes: Int { flags & Self.persistent != 0 ? Int(bodyBytes) : 0 }
     /// The low 24 bits of the segment's number.
     @inline(__always)
     var segment: UInt32 { flags >> Self.segmentShift }

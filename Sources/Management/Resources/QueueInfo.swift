@@ -36,6 +36,8 @@ public struct QueueInfo: Hashable, Sendable, Codable {
     public var messagesUnacknowledged: Int?
     /// The bodies' size, bytes.
     public var messageBytes: Int?
+    /// The part of `messageBytes` that a restart keeps: persistent messages in a durable queue.
+    public var messageBytesPersistent: Int?
     /// The size of the bodies of the ready messages, bytes.
     public var messageBytesReady: Int?
     /// The size of the bodies of the unacknowledged messages, bytes.
@@ -106,6 +108,7 @@ public struct QueueInfo: Hashable, Sendable, Codable {
         case messagesReady = "messages_ready"
         case messagesUnacknowledged = "messages_unacknowledged"
         case messageBytes = "message_bytes"
+        case messageBytesPersistent = "message_bytes_persistent"
         case messageBytesReady = "message_bytes_ready"
         case messageBytesUnacknowledged = "message_bytes_unacknowledged"
         case messagesDetails = "messages_details"
@@ -147,6 +150,7 @@ public struct QueueInfo: Hashable, Sendable, Codable {
         messagesReady = container.count(.messagesReady)
         messagesUnacknowledged = container.count(.messagesUnacknowledged)
         messageBytes = container.count(.messageBytes)
+        messageBytesPersistent = container.count(.messageBytesPersistent)
         messageBytesReady = container.count(.messageBytesReady)
         messageBytesUnacknowledged = container.count(.messageBytesUnacknowledged)
         messagesDetails = container.lenient(.messagesDetails)

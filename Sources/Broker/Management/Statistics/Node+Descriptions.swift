@@ -79,6 +79,8 @@ extension Node {
         info.messagesUnacknowledged = queue.unackedCount
         info.messages = classic.readyCount + queue.unackedCount
         info.messageBytes = classic.readyBytes + queue.unackedBytes
+        // As in RabbitMQ, no message of a transient queue counts as persistent.
+        info.messageBytesPersistent = queue.isDurable ? classic.readyPersistentBytes + queue.unackedPersistentBytes : 0
         info.messageBytesReady = classic.readyBytes
         info.messageBytesUnacknowledged = queue.unackedBytes
         info.consumers = queue.consumers.count

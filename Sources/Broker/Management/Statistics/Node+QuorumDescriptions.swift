@@ -34,6 +34,7 @@ extension Node {
         info.messagesDeadLettered = member.machine.keptCount
         info.deliveryLimit = member.machine.limits.deliveryLimit.map { Int($0) }
         info.messageBytes = member.machine.readyBytes + member.machine.unackedBytes
+        info.messageBytesPersistent = info.messageBytes
         info.messageBytesReady = member.machine.readyBytes
         info.messageBytesUnacknowledged = member.machine.unackedBytes
         info.consumers = member.machine.consumerCount

@@ -5,7 +5,7 @@ extension ClassicQueue {
     /// Restores one message from the journal. Call it in the order of the arrivals.
     func restore(_ entry: QueueEntry) {
         if maxPriority == 0 { ready.append(entry) } else { sorted.insert(entry) }
-        readyBytes += Int(entry.bodyBytes)
+        addBytes(of: entry)
         if entry.isCold { coldReady += 1 }
         hasSeen(entry.sequence)
         // The body is only on disk: there is nothing to cool.

@@ -24,7 +24,9 @@ final class ClassicQueue {
     /// The sequence of the message that has come last.
     @exclusivity(unchecked) var lastSequence: UInt64 = 0
     /// Bytes of the bodies of ready messages.
-    @exclusivity(unchecked) var readyBytes = 0
+    @exclusivity(unchecked) private(set) var readyBytes = 0
+    /// The part of `readyBytes` that belongs to persistent messages.
+    @exclusivity(unchecked) private(set) var readyPersistentBytes = 0
     /// Cold ready messages: on disk, not in memory.
     @exclusivity(unchecked) var coldReady = 0
     /// What commits that are not complete have put into the queue.
@@ -84,6 +86,20 @@ final class ClassicQueue {
     /// Makes sure that new messages arrive after the one with this sequence.
     func hasSeen(_ sequence: UInt64) { lastSequence = max(lastArrival, QueueEntry.arrival(of: sequence)) }
 
+    /// Counts a message that has become ready.
+    @inline(__always)
+    func addBytes(of entry: QueueEntry) {
+        readyBytes &+= Int(entry.bodyBytes)
+        readyPersistentBytes &+= entry.persistentBytes
+    }
+
+    /// Counts a message that is no longer ready.
+    @inline(__always)
+    func subtractBytes(of entry: QueueEntry) {
+        readyBytes &-= Int(entry.bodyBytes)
+        readyPersistentBytes &-= entry.persistentBytes
+    }
+
     // MARK: Messages in
 
     /// Appends a message whose record already counts this queue's reference. Called by `Queue.enqueue`.
@@ -93,7 +109,7 @@ final class ClassicQueue {
         let entry = QueueEntry(
             sequence: lastSequence, record: record, bodyBytes: bodyBytes, flags: flags, expiry: expiry)
         if maxPriority == 0 { ready.append(entry) } else { sorted.insert(entry) }
-        readyBytes &+= Int(bodyBytes)
+        addBytes(of: entry)
         if let mirrorLeader { mirrorLeader.enqueued(entry) }
         if expiry != QueueEntry.never { noteExpiring() }
         guard !isScheduled else { return }
@@ -105,7 +121,7 @@ final class ClassicQueue {
     func putBack(_ entry: QueueEntry) {
         sorted.insert(entry)
         if let mirrorLeader { mirrorLeader.returned(entry) }
-        readyBytes += Int(entry.bodyBytes)
+        addBytes(of: entry)
         if entry.isCold { coldReady += 1 } else { noteLate(entry) }
         noteLength()
         isOverLengthByRequeue = isNotedOverLength
@@ -224,7 +240,7 @@ final class ClassicQueue {
         } else {
             return nil
         }
-        readyBytes &-= Int(entry.bodyBytes)
+        subtractBytes(of: entry)
         if entry.isCold { coldReady -= 1 }
         return entry
     }
@@ -240,7 +256,7 @@ final class ClassicQueue {
         var remains = QueueRemains(ready: EntryRing(), sorted: SortedEntries())
         swap(&remains.ready, &ready)
         swap(&remains.sorted, &sorted)
-        (readyBytes, coldReady) = (0, 0)
+        (readyBytes, readyPersistentBytes, coldReady) = (0, 0, 0)
         if remains.count > 0 { node.later(.release(Remains(remains))) }
     }
 

@@ -24,7 +24,7 @@ extension ClassicQueue {
             sequence: message.sequence, record: record, bodyBytes: UInt32(clamping: shape.bodyBytes), flags: flags,
             expiry: expiry)
         sorted.insert(entry)
-        readyBytes += Int(entry.bodyBytes)
+        addBytes(of: entry)
         noteLate(entry)
         return isKept
     }
@@ -32,7 +32,7 @@ extension ClassicQueue {
     /// The leader has removed a message.
     func endCopy(of sequence: UInt64) {
         guard let entry = sorted.remove(sequence) else { return }
-        readyBytes -= Int(entry.bodyBytes)
+        subtractBytes(of: entry)
         if entry.isCold { coldReady -= 1 }
         node.drop(entry, of: queue)
     }
@@ -45,7 +45,7 @@ extension ClassicQueue {
     /// Adds a message of the copy that was recovered from the journal.
     func restoreCopy(_ entry: QueueEntry) {
         sorted.insert(entry)
-        readyBytes += Int(entry.bodyBytes)
+        addBytes(of: entry)
         if entry.isCold { coldReady += 1 }
         hasSeen(entry.sequence)
     }

@@ -84,7 +84,7 @@ extension Queue {
         classic.endLeading(isDone: false)
         if unackedCount > 0 { mirrors.disownDeliveries() }
         relayedUnacked += unackedCount
-        (unackedCount, unackedBytes) = (0, 0)
+        (unackedCount, unackedBytes, unackedPersistentBytes) = (0, 0, 0)
         termFlag ^= QueueEntry.oddTerm
         classic.discardReady()
         classic.dropRejected()
