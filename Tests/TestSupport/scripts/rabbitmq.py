@@ -100,6 +100,7 @@ class Node:
         self.plugins = ["rabbitmq_management", *plugins]
         self.config = []
         self.process = None
+        self.deadline = None
 
     def start(self, home, epmd, peers):
         """Starts the server; a new one joins the cluster of the first of its peers that is up."""
@@ -110,12 +111,18 @@ class Node:
             self.process = subprocess.Popen(
                 [self.release.server], env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.folder,
                 start_new_session=True)
+        self.deadline = time.monotonic() + START_SECONDS
+
+    def is_ready(self):
+        """Whether it accepts connections; raises StartFailed if it never will."""
+        if speaks_amqp(self.amqp_port) and answers_http(self.http_port):
+            return True
+        if time.monotonic() > self.deadline or self.process.poll() is not None:
+            raise StartFailed(f"RabbitMQ did not start:\n{self.last_words()}")
+        return False
 
     def wait(self, holder):
-        deadline = time.monotonic() + START_SECONDS
-        while not (speaks_amqp(self.amqp_port) and answers_http(self.http_port)):
-            if time.monotonic() > deadline or self.process.poll() is not None:
-                raise StartFailed(f"RabbitMQ did not start:\n{self.last_words()}")
+        while not self.is_ready():
             holder.pause()
 
     def inside(self, name):
@@ -244,7 +251,8 @@ class Cluster:
         node.start(self.home, self.epmd_port, list(dict.fromkeys(peers)))
 
     def serve(self, holder):
-        """Does what the holder asks until it is gone."""
+        """Does what the holder asks until it is gone. A node that starts may wait for others, so none is waited for."""
+        starting = {}
         while True:
             # A cluster is there to lose nodes; a server alone that ends by itself has failed.
             if len(self.nodes) == 1 and self.nodes[0].process.poll() is not None:
@@ -253,13 +261,17 @@ class Cluster:
                 node = self.nodes[int(number) - 1]
                 if verb == "kill":
                     node.kill()
+                    starting.pop(number, None)
                     print(f"killed {number}", flush=True)
                 elif verb == "start":
                     node.kill()
                     self.begin(node)
-                    node.wait(holder)
-                    print(f"started {number} pid={node.pid}", flush=True)
+                    starting[number] = node
             holder.commands.clear()
+            for number, node in list(starting.items()):
+                if node.is_ready():
+                    del starting[number]
+                    print(f"started {number} pid={node.pid}", flush=True)
             holder.pause()
 
     def ready(self):
