@@ -124,11 +124,12 @@ let package = Package(
                 .product(name: "NIOPosix", package: "swift-nio"),
             ],
             swiftSettings: settings),
+        .target(name: "Audit", dependencies: ["Management"], swiftSettings: settings),
         .target(name: "Monitor", dependencies: ["Management"], swiftSettings: settings),
         .target(
             name: "Console",
             dependencies: [
-                "Monitor", "Terminal", "Management",
+                "Audit", "Monitor", "Terminal", "Management",
                 .product(name: "Yams", package: "Yams"),
             ],
             swiftSettings: settings),
@@ -145,7 +146,7 @@ let package = Package(
             name: "warren",
             dependencies: [
                 "Console", "Drills", "Moving", "Monitor", "AMQPServer", "ManagementClient", "ManagementServer",
-                "Broker",
+                "Audit", "Broker",
                 "Access", "AMQPClient", "Terminal", "Management", "CMalloc", "Journal", "ServerTLS",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
@@ -215,9 +216,15 @@ let package = Package(
                 .product(name: "NIOPosix", package: "swift-nio"),
             ],
             swiftSettings: settings),
+        .testTarget(
+            name: "AuditTests",
+            dependencies: [
+                "Audit", "AMQP", "AMQPClient", "AMQPServer", "Broker", "Management", "ManagementClient", "TestSupport",
+            ],
+            swiftSettings: settings),
         .testTarget(name: "MonitorTests", dependencies: ["Monitor", "Management"], swiftSettings: settings),
         .testTarget(
-            name: "ConsoleTests", dependencies: ["Console", "Monitor", "Terminal", "Management"],
+            name: "ConsoleTests", dependencies: ["Audit", "Console", "Monitor", "Terminal", "Management"],
             exclude: ["Goldens"], swiftSettings: settings),
         .testTarget(
             name: "DrillsTests",
@@ -229,6 +236,7 @@ let package = Package(
             name: "ConformanceTests", dependencies: ["TestSupport"],
             exclude: [
                 "behaviours", "definitions", "faults", "olddata", "bare_debian.py", "restart.py", "crash.py",
+                "drills.py",
                 "failover.py",
                 "failover_clusters.py", "compare_rabbitmqadmin.py",
                 "killpoint.c", "killpoints.py", "powerloss.c", "tls",

@@ -10,7 +10,8 @@ public final class ClientChannel: @unchecked Sendable {
     private let wire: ClientWire
     /// Callbacks of pending methods; the broker replies in the order of the methods.
     private var waiting = CircularBuffer<Reply>()
-    private var failure: ClientError?
+    /// Why the channel has ended; nil while it is open.
+    public private(set) var failure: ClientError?
     private var content: PartialContent?
     /// Exchange and routing key of `content`, and its header. The memory is reused for the next message.
     private var address: [UInt8] = []

@@ -32,6 +32,15 @@ extension RemoteEndpoint {
             "/api/queues\(scope)?disable_stats=true", Self.scope(vhost) ?? "the list of queues", tag: "management")
     }
 
+    /// The queues that hold messages, with four fields each.
+    public func queueContents(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
+        let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
+        let queues: [QueueInfo] = try await get(
+            "/api/queues\(scope)?columns=vhost,name,messages,message_bytes,message_bytes_persistent",
+            Self.scope(vhost) ?? "the list of queues", tag: "management")
+        return queues.filter { $0.messages ?? 0 > 0 }
+    }
+
     /// Sets a policy.
     public func setPolicy(_ policy: PolicyInfo) async throws(EndpointError) {
         do throws(EndpointError) {

@@ -88,20 +88,3 @@ public struct ObjectRights: Hashable, Sendable {
         return { pattern.matches($0) ? .yes : .no }
     }
 }
-
-extension Inspecting {
-    /// Every exchange of a vhost, or of all that the user may see, read page by page.
-    public func everyExchange(vhost: String?) async throws(EndpointError) -> [ExchangeInfo] {
-        var found: [ExchangeInfo] = []
-        var request = ListRequest(vhost: vhost)
-        request.pageSize = EndpointCapabilities.largestPage
-        while true {
-            let page = try await exchanges(request)
-            // If the list has become shorter, the endpoint answers with another page.
-            guard page.page == request.page else { return found }
-            found += page.items
-            if page.items.isEmpty || found.count >= page.filteredCount { return found }
-            request.page += 1
-        }
-    }
-}

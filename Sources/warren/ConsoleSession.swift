@@ -32,6 +32,7 @@ struct ConsoleSession {
         let end = try await onItsOwnThread { [contexts] in
             var options = ConsoleOptions(actionLog: log)
             options.otherBrokers = { other throws(EndpointError) in try await other.definitions() }
+            options.drills = ScratchCluster()
             return try ConsoleRunner(broker: first, options: options, open: contexts.open).run()
         }
         switch end {
@@ -89,7 +90,7 @@ struct ConsoleSession {
     }
 }
 
-/// The console ended because of a signal, after a complete shutdown.
+/// The program ended because of a signal, after a complete shutdown.
 struct Interrupted: Error {
     let signal: Int32
 }

@@ -138,24 +138,3 @@ struct DefinitionsCommand: ParsableCommand {
         }
     }
 }
-
-extension EndpointOptions {
-    /// Runs some work on the first endpoint that answers, and closes all afterwards.
-    fileprivate func withEndpoint<Value>(_ work: (RemoteEndpoint, RemoteTarget) async throws -> Value) async throws
-        -> Value
-    {
-        guard let target = try target() else {
-            throw Failure("definitions needs --connect URL or --context NAME", .usage)
-        }
-        let result = await Result {
-            try await work(target.endpoints[RemoteEndpoint.firstOverview(of: target.endpoints).place], target)
-        }
-        for endpoint in target.endpoints { await endpoint.shutdown() }
-        do {
-            return try result.get()
-        } catch let error as EndpointError {
-            if case .notBegun = error { throw Failure(error.message, .usage) }
-            throw error.failure
-        }
-    }
-}

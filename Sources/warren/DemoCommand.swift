@@ -37,7 +37,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         let traffic = Task { await workload.run() }
         let embedded = ConsoleBroker(
             endpoints: [endpoint], settings: settings, interval: display.interval ?? .seconds(1),
-            mover: try running.mover())
+            mover: try running.mover(), drills: try running.drills())
         let end = await Result(ConsoleSession(broker: embedded, display: display).run)
         traffic.cancel()
         await traffic.value

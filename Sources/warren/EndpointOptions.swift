@@ -52,6 +52,8 @@ struct EndpointOptions: ParsableArguments {
             "A context of config.yaml: its URLs, user, password and limits.", valueName: "name"))
     var context: String?
 
+    var namesBroker: Bool { context != nil || !addresses.isEmpty }
+
     func validate() throws {
         if context != nil, !addresses.isEmpty {
             throw ValidationError("--context and --connect name two endpoints: use one of them")
@@ -84,6 +86,25 @@ struct EndpointOptions: ParsableArguments {
             throw failure
         } catch {
             throw Failure("\(context.map { "--context \($0)" } ?? "--connect"): \(error)", .usage)
+        }
+    }
+}
+
+extension EndpointOptions {
+    /// Runs some work on the first endpoint that answers, and closes all afterwards.
+    func withEndpoint<Value>(_ work: (RemoteEndpoint, RemoteTarget) async throws -> Value) async throws -> Value {
+        guard let target = try target() else {
+            throw Failure("name a broker with --connect URL or --context NAME", .usage)
+        }
+        let result = await Result {
+            try await work(target.endpoints[RemoteEndpoint.firstOverview(of: target.endpoints).place], target)
+        }
+        for endpoint in target.endpoints { await endpoint.shutdown() }
+        do {
+            return try result.get()
+        } catch let error as EndpointError {
+            if case .notBegun = error { throw Failure(error.message, .usage) }
+            throw error.failure
         }
     }
 }

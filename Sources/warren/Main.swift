@@ -86,7 +86,7 @@ enum Main {
             print(message)
             exit(0)
         }
-        standardError(visible(message))
+        if !message.isEmpty { standardError(visible(message)) }
         exit(code == .validationFailure ? ExitStatus.usage.rawValue : code.rawValue)
     }
 

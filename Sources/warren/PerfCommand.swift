@@ -113,33 +113,12 @@ struct PerfCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let signals = StopSignals()
-        let work = Task { try await measure() }
-        let watch = Task {
-            guard let number = await signals.wait() else { return nil as Int32? }
-            work.cancel()
-            // A second signal ends the program at once, without waiting for the queues to be deleted. So does a broker
-            // that does not answer in time.
-            Task {
-                if let number = await signals.wait() { Foundation.exit(128 + number) }
-            }
-            Task {
-                try await Task.sleep(for: Self.deletionPatience)
-                Main.standardError("warren: the broker does not answer, its queues warren.perf.* may be left")
-                Foundation.exit(128 + number)
-            }
-            return number
-        }
-        let reports = await Result { try await work.value }
-        if case .failure(let error) = reports, error is CancellationError, let number = await watch.value {
-            throw Interrupted(signal: number)
-        }
-        signals.cancel()
-        try show(reports.get())
+        let risk = "queues warren.perf.* may be left"
+        try show(await StopSignals.run(cleaningUpWithin: Self.deletionPatience, else: risk, measure))
     }
 
     /// Runs all rounds on all brokers.
-    private func measure() async throws -> [LoadReport] {
+    @Sendable private func measure() async throws -> [LoadReport] {
         var reports: [LoadReport] = []
         let line = ProgressLine()
         defer { line.end() }

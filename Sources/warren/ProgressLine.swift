@@ -4,7 +4,7 @@ import Synchronization
 /// Shows progress on standard error: on a terminal in one line that is redrawn, elsewhere in a new line each time.
 final class ProgressLine: Sendable {
     /// Whether standard error is a terminal that can draw in place.
-    private let redraws: Bool
+    let redraws: Bool
     /// Whether there is text on the terminal's line.
     private let isDrawn = Mutex(false)
 

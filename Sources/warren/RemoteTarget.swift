@@ -101,7 +101,8 @@ struct RemoteTarget {
         settings.canary = probe.map { _ in CanaryProbe.name() }
         return ConsoleBroker(
             endpoints: endpoints, settings: settings, interval: display.interval ?? context?.refresh ?? .seconds(1),
-            mover: MessageMover(fallback: ShovelMover(endpoints: endpoints), addresses: amqp.find), probe: probe)
+            mover: MessageMover(fallback: ShovelMover(endpoints: endpoints), addresses: amqp.find), probe: probe,
+            drills: BrokerDrills(management: endpoints, vhost: context?.vhost, addresses: amqp.find))
     }
 
     private static func token(from source: PasswordSource, first: String?) -> BearerToken {

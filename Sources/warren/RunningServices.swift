@@ -54,6 +54,12 @@ struct RunningServices: Sendable {
         return MessageMover { () throws(EndpointError) in addresses }
     }
 
+    /// Runs drills on this broker for the console.
+    func drills() throws -> BrokerDrills {
+        let addresses = try amqpAddresses.map { try AMQPURI("amqp://\($0)") }
+        return BrokerDrills(management: [endpoint]) { () throws(EndpointError) in addresses }
+    }
+
     /// "HOST:PORT" of each node's management API.
     var httpAddresses: [String] {
         switch brokers {

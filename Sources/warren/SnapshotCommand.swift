@@ -73,7 +73,7 @@ struct SnapshotCommand: AsyncParsableCommand {
     }
 
     private func board(_ display: DisplayOptions) async throws -> Snapshot {
-        guard remote.context == nil, remote.addresses.isEmpty else {
+        guard !remote.namesBroker else {
             throw Failure(
                 "--panel contexts asks all contexts of config.yaml: leave out --connect and --context", .usage)
         }

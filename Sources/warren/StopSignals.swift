@@ -17,9 +17,8 @@ final class StopSignals: @unchecked Sendable {
     private let isStarting = Mutex(false)
 
     /// From here on the signals no longer end the process by themselves.
-    init() {
+    init(_ numbers: [Int32] = [SIGTERM, SIGINT]) {
         (stream, send) = AsyncStream.makeStream(of: Int32.self)
-        let numbers = [SIGTERM, SIGINT]
         sources = numbers.map { DispatchSource.makeSignalSource(signal: $0, queue: .global()) }
         for (number, source) in zip(numbers, sources) {
             signal(number, SIG_IGN)
@@ -40,6 +39,39 @@ final class StopSignals: @unchecked Sendable {
         isStarting.withLock { $0 = !isEphemeral }
         defer { isStarting.withLock { $0 = false } }
         return try await start()
+    }
+
+    /// Runs work that cleans up when it is cancelled. The first signal cancels it, and `Interrupted` is thrown after its
+    /// end. Another ctrl-c ends the program at once. So does a cleanup that takes too long; `risk` says what is left then.
+    static func run<Value: Sendable>(
+        cleaningUpWithin patience: Duration, else risk: String, _ work: @escaping @Sendable () async throws -> Value
+    ) async throws -> Value {
+        // SIGHUP is a closed terminal.
+        let signals = StopSignals([SIGTERM, SIGINT, SIGHUP])
+        let work = Task(operation: work)
+        let watch = Task {
+            guard let number = await signals.wait() else { return nil as Int32? }
+            work.cancel()
+            @Sendable func giveUp() {
+                Main.standardError("warren: the cleanup was cut short: \(risk)")
+                exit(128 + number)
+            }
+            Task {
+                // Programs such as timeout(1) send their signal twice.
+                while let next = await signals.wait() { if next == SIGINT { giveUp() } }
+            }
+            Task {
+                try await Task.sleep(for: .seconds(1))
+                Main.standardError("warren: cleaning up; with another ctrl-c, \(risk)")
+                try await Task.sleep(for: patience)
+                giveUp()
+            }
+            return number
+        }
+        let result = await work.result
+        signals.cancel()
+        if let number = await watch.value { throw Interrupted(signal: number) }
+        return try result.get()
     }
 
     /// Waits for a signal and returns its number, or nil after ``cancel()``.

@@ -20,7 +20,8 @@ struct WarrenCommand: AsyncParsableCommand, ConsoleHost {
             """,
         version: "warren \(BrokerOptions.version)",
         subcommands: [
-            DemoCommand.self, ServeCommand.self, SnapshotCommand.self, DefinitionsCommand.self, PerfCommand.self,
+            DemoCommand.self, ServeCommand.self, SnapshotCommand.self, DefinitionsCommand.self, AuditCommand.self,
+            DrillCommand.self, PerfCommand.self,
         ])
 
     @OptionGroup(title: "A remote broker") var remote: EndpointOptions
@@ -42,7 +43,7 @@ struct WarrenCommand: AsyncParsableCommand, ConsoleHost {
         }
         let embedded = ConsoleBroker(
             endpoints: [running.endpoint], settings: settings, interval: display.interval ?? .seconds(1),
-            mover: try running.mover())
+            mover: try running.mover(), drills: try running.drills())
         let end = await Result(ConsoleSession(broker: embedded, display: display).run)
         try await running.stop()
         try end.get()

@@ -92,7 +92,7 @@ import Testing
         var state = try ContextFixture.console()
         state.others = OtherBrokers([staging])
         #expect(state.lines.contains { $0.contains("on staging: moving mail → audit: 0 of 9") })
-        #expect(!state.press(["S"]).contains(.stopMove))
+        #expect(!state.press(["S"]).contains(.stop(.move)))
         state.tell(.performed(.purgeQueue(queue), .success(.removed(4))), on: "staging")
         #expect(state.receipt?.text == "On staging: purge mail: 4 messages deleted")
         #expect(state.switchContext(to: "staging") == [.showContext("staging")])

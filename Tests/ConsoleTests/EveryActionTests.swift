@@ -60,6 +60,7 @@ struct ActionCheck {
         case .tail, .readStream, .filterMessages, .bodyFormat, .previousMessage, .nextMessage, .changeReading,
             .readAgain:
             try checkReading()
+        case .fix, .showDrill, .runDrill, .runAllDrills, .runDrillHere: checkReliability()
         case .unbind:
             _ = press()
             #expect(state.receipt?.text.hasPrefix("unbind: choose a binding") == true)
@@ -86,7 +87,7 @@ struct ActionCheck {
             #expect(state.theme.name != before)
         case .stopMove:
             _ = press()
-            #expect(state.receipt?.text == "stop: no messages are being moved or read")
+            #expect(state.receipt?.text == "stop: no move, tail or drill is running")
         case .redraw: #expect(press() == [.redraw])
         case .suspend: #expect(press() == [.suspend])
         case .quit: #expect(press() == [.quit])

@@ -25,6 +25,7 @@ struct Screens {
         ("users", .users, []), ("permissions", .permissions, []), ("permission", .permissions, [.enter]),
         ("policies", .policies, ["j"]), ("policy", .policies, ["j", .enter]),
         ("set policy", .policies, ["j", .enter, "e"]), ("marks", .queues, [" ", " ", .control("d")]),
+        ("audit", .audit, ["j"]), ("finding", .audit, ["j", .enter]), ("drills", .drills, []),
         ("consumers", .consumers, ["G"]), ("consumer", .consumers, ["G", .enter]),
     ]
 
@@ -71,6 +72,9 @@ struct Screens {
             state.theme = try #require(state.settings.themes.themes.first { $0.name == theme })
             text += "== \(name)\n" + state.render().golden
         }
+        var drilled = try Fixture.drilled(size)
+        drilled.theme = try #require(drilled.settings.themes.themes.first { $0.name == theme })
+        text += "== a drill's report\n" + drilled.render().golden
         var counted = try CountingRig(size: size).state
         counted.theme = try #require(counted.settings.themes.themes.first { $0.name == theme })
         return text + "== many queues\n" + counted.render().golden

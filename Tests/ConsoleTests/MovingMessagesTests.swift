@@ -100,7 +100,7 @@ struct MovingMessagesTests {
         #expect(state.send(.move(order)).isEmpty)
         #expect(state.receipt?.text == "move: a move from invoices is still running; S stops it")
 
-        #expect(state.press(["S"]) == [.stopMove])
+        #expect(state.press(["S"]) == [.stop(.move)])
         tally.moved = 5_000
         tally.foreign = 3
         tally.unsure = 40

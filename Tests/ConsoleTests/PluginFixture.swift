@@ -56,6 +56,7 @@ extension Fixture {
         """#)
 
     static func addPlugins(to monitor: inout MonitorState) {
+        monitor[AuditResults.list] = Sample(value: audit, sampledAt: .seconds(60))
         monitor[.shovels] = Sample(value: shovels, sampledAt: .seconds(60))
         monitor[.federationLinks] = Sample(value: federationLinks, sampledAt: .seconds(60))
         monitor[.featureFlags] = Sample(value: featureFlags, sampledAt: .seconds(60))

@@ -42,7 +42,7 @@ struct LoadQueuesTests {
     private func queues(_ count: Int) -> LoadQueues {
         var plan = LoadPlan()
         plan.queues = count
-        return LoadQueues(plan: plan)
+        return LoadQueues(plan: plan, prefix: "warren.perf.")
     }
 
     @Test("every queue has a consumer and every consumer its share", arguments: [(10, 3), (1000, 64), (1, 1), (2, 5)])

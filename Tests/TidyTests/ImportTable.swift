@@ -29,8 +29,9 @@ enum ImportTable {
 
         "AMQPClient": Row(["AMQP"], packages: nio.union(["NIOSSL"])),
         "AMQPServer": Row(["Access", "AMQP", "Broker", "Journal", "Management", "ServerTLS"], packages: nio),
+        "Audit": Row(["Management"]),
         "Broker": Row(["Access", "AMQP", "Journal", "Management", "Raft"], packages: collections),
-        "Console": Row(["Management", "Monitor", "Terminal"], packages: ["Yams"]),
+        "Console": Row(["Audit", "Management", "Monitor", "Terminal"], packages: ["Yams"]),
         // Drills passes AMQP methods to the client, and runs the load on event loops of its own.
         "Drills": Row(["AMQP", "AMQPClient", "Management"], packages: nio.union(["Histogram"])),
         "ManagementClient": Row(["Management"], packages: nio.union(["NIOHTTP1", "NIOSSL", "NIOTLS"])),
@@ -41,8 +42,9 @@ enum ImportTable {
         "Terminal": Row(["CNcurses"]),
         "warren": Row(
             [
-                "Access", "AMQP", "AMQPClient", "AMQPServer", "Broker", "Console", "Drills", "Journal", "Management",
-                "ManagementClient", "CMalloc", "ManagementServer", "Monitor", "Moving", "ServerTLS", "Terminal",
+                "Access", "AMQP", "AMQPClient", "AMQPServer", "Audit", "Broker", "Console", "Drills", "Journal",
+                "Management", "ManagementClient", "CMalloc", "ManagementServer", "Monitor", "Moving", "ServerTLS",
+                "Terminal",
             ], packages: ["ArgumentParser", "Logging", "Yams"]),
     ]
 
@@ -52,7 +54,7 @@ enum ImportTable {
     ]
 
     /// Modules whose tests must build in about a minute.
-    static let light = ["AMQP", "Broker", "Console", "Journal", "Monitor", "Raft", "Terminal"]
+    static let light = ["AMQP", "Audit", "Broker", "Console", "Journal", "Monitor", "Raft", "Terminal"]
 
     /// Packages that take minutes to build: TLS, cryptography, HTTP.
     static let heavy: Set<String> = [

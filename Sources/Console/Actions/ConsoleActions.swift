@@ -12,12 +12,16 @@ extension Action {
 
     static let stopMove = Action(
         name: "stop", defaultKeys: ["S"], label: "stop",
-        description: "stop the running move of messages, or the tail", scope: .everywhere,
+        description: "stop the running move of messages, the drill or the tail", scope: .everywhere,
         group: .change, needs: [.runningMove], footerRank: 4,
         run: { state in
+            if state.drills.running != nil, state.panel == .drills || state.moving == nil {
+                state.drills.isStopping = true
+                return [.stop(.drill)]
+            }
             guard state.moving != nil else { return state.stopReading() }
             state.moving?.isStopping = true
-            return [.stopMove]
+            return [.stop(.move)]
         })
 
     static let pause = Action(

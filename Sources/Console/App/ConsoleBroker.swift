@@ -13,12 +13,14 @@ public struct ConsoleBroker: Sendable {
     public var mover: (any MessageMoving)?
     /// Measures confirms over AMQP; nil if no address is known (``ConsoleSettings/canary``).
     public var probe: (any ConfirmProbing)?
+    /// Runs drills on this broker, without crashes.
+    public var drills: (any DrillRunning)?
 
     /// A broker with at least one endpoint.
     public init(
         endpoints: [PollingClient.Endpoint], settings: ConsoleSettings,
         interval: Duration = PollingLimits.defaultInterval, mover: (any MessageMoving)? = nil,
-        probe: (any ConfirmProbing)? = nil
+        probe: (any ConfirmProbing)? = nil, drills: (any DrillRunning)? = nil
     ) {
         precondition(!endpoints.isEmpty, "a console needs an endpoint")
         self.endpoints = endpoints
@@ -26,5 +28,6 @@ public struct ConsoleBroker: Sendable {
         self.interval = interval
         self.mover = mover
         self.probe = probe
+        self.drills = drills
     }
 }

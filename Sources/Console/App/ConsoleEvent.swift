@@ -26,6 +26,8 @@ public enum ConsoleEvent: Sendable {
     case performed(Mutation, Result<MutationResult, EndpointError>)
     /// The progress of the running move.
     case moving(MoveTally)
+    /// The report of the running drill, so far or at its end.
+    case drilled(DrillReport)
     /// News of the tail, or of the stream that is read.
     case read(ReadNews)
     /// Moves of earlier consoles were killed before they ended.

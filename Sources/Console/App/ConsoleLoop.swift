@@ -9,8 +9,9 @@ import Terminal
 final class ConsoleLoop {
     /// How long to wait for running changes when quitting.
     private static let changeWait: Duration = .seconds(2)
-    /// How long to wait for a move: if messages it has sent are not confirmed, they remain in both places.
-    private static let moveWait: Duration = .seconds(10)
+    /// How long to wait for a move or a drill. If messages that a move has sent are not confirmed, they remain in both
+    /// places. A drill must delete its queues.
+    private static let jobWait: Duration = .seconds(10)
 
     private let screen: Screen
     private let open: (ConsoleBroker) -> OpenBroker
@@ -76,7 +77,8 @@ final class ConsoleLoop {
         let all = [shown] + hidden
         shown.state.opening = nil
         for broker in all { broker.session.stop(&broker.state) }
-        let deadline = ContinuousClock.now + (all.contains { $0.state.moving != nil } ? Self.moveWait : Self.changeWait)
+        let hasJob = all.contains { $0.state.moving != nil || $0.state.drills.running != nil }
+        let deadline = ContinuousClock.now + (hasJob ? Self.jobWait : Self.changeWait)
         while all.contains(where: { $0.session.pendingChanges > 0 }), .now < deadline {
             draw()
             _ = screen.events(timeout: max(.zero, deadline - .now))
@@ -104,7 +106,7 @@ private final class OpenBroker {
         state.glyphs = screen.glyphs
         session = Session(
             screen: screen, broker: broker, client: client, mailbox: mailbox, actionLog: options.actionLog,
-            directory: directory, brokersByURL: options.otherBrokers,
+            directory: directory, brokersByURL: options.otherBrokers, scratchDrills: options.drills,
             readings: Readings(broker.mover, post: mailbox.post))
         polling = Task { await client.run() }
     }

@@ -1,3 +1,5 @@
+public import Management
+
 /// What the console's runner needs besides its brokers.
 public struct ConsoleOptions: Sendable {
     /// The panel to open first.
@@ -6,6 +8,8 @@ public struct ConsoleOptions: Sendable {
     public var actionLog: ActionLog
     /// Reads the definitions of a broker that is named by a URL; nil if only files and contexts can be compared.
     public var otherBrokers: OtherBroker.Reader?
+    /// Runs drills on a throw-away cluster.
+    public var drills: (any DrillRunning)?
     /// Where standard output and error go while the console owns the terminal, a file of mode 0600; `nil` discards
     /// them.
     public var outputLog: String?

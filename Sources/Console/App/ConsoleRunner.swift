@@ -70,6 +70,7 @@ struct Session {
     /// Opens the other brokers.
     let directory: BrokerDirectory
     let brokersByURL: OtherBroker.Reader?
+    let scratchDrills: (any DrillRunning)?
     let readings: Readings
     /// Polls all contexts while the board is open.
     var board: Task<Void, Never>?
@@ -77,8 +78,8 @@ struct Session {
     var reached: ConsoleBroker?
     /// The context that the state wants on the screen in its place.
     var wantedContext: String?
-    /// The running move. If cancelled, it ends cleanly.
-    var move: Task<Void, Never>?
+    /// The running move and the running drill. If cancelled, they end cleanly.
+    var jobs: [Mutation.Job: Task<Void, Never>] = [:]
     /// Number of changes that were sent and have not ended.
     var pendingChanges = 0
     var hasQuit = false
@@ -113,8 +114,8 @@ struct Session {
         case .perform(let mutation):
             pendingChanges += 1
             let task = perform(mutation, shownAs: state.monitor.endpoint)
-            if mutation.isStoppable { move = task }
-        case .stopMove: move?.cancel()
+            if let job = mutation.job { jobs[job] = task }
+        case .stop(let job): jobs[job]?.cancel()
         case .read(let command): readings.follow(command, at: client.endpoint)
         case .copy(let text):
             update(
@@ -164,8 +165,7 @@ struct Session {
         let (endpoint, mailbox, log) = (client.endpoint, mailbox, actionLog)
         let context = Mutation.Context(
             endpoint: endpoint, monitor: client, probe: broker.probe, mover: broker.mover, otherBrokers: otherBrokers,
-            readings: readings,
-            report: { mailbox.post(.moving($0)) })
+            readings: readings, drills: (broker.drills, scratchDrills), post: mailbox.post)
         guard endpoint.address == address else {
             let reason = "the console has switched to another endpoint"
             mailbox.post(.performed(mutation, .failure(.notBegun("the change", reason: reason))))
@@ -202,7 +202,7 @@ struct Session {
                 mailbox.post(.performed(.stopProbe(canary), .success(.accepted)))
             }
         }
-        move?.cancel()
+        for job in jobs.values { job.cancel() }
         readings.close()
         board?.cancel()
         state.problems = nil

@@ -53,6 +53,8 @@ public struct ConsoleState: Sendable {
     var bulkRun: BulkRun?
     /// The running move of messages.
     var moving: MoveUnderWay?
+    /// The reports of drills, and the drill that runs.
+    var drills = DrillBoard()
     /// The tail or the stream that the Messages panel shows.
     var reading: Reading?
     /// The first offset of the stream that was opened last.
@@ -106,7 +108,8 @@ public struct ConsoleState: Sendable {
         theme = settings.themes.themes[0]
         pageRequest = settings.queues
         now = monitor.time
-        for panel in Panel.all { self[panel].update(monitor, preview: nil, frozen: false) }
+        self.monitor[DrillBoard.list] = Sample(value: drills.entries)
+        for panel in Panel.all { self[panel].update(self.monitor, preview: nil, frozen: false) }
         tour = settings.hasTour ? .queues : nil
         receipt =
             (settings.problems + settings.themes.problems).first.map { Receipt(outcome: .failed, text: "\($0)") }

@@ -25,8 +25,8 @@ public enum Effect: Hashable, Sendable {
     case reread(Ticket, Mutation)
     /// Log the change, make it, and log its result; answer with ``ConsoleEvent/performed(_:_:)``.
     case perform(Mutation)
-    /// End the running move cleanly; it answers with ``ConsoleEvent/performed(_:_:)``.
-    case stopMove
+    /// End the running move or drill cleanly; it answers with ``ConsoleEvent/performed(_:_:)``.
+    case stop(Mutation.Job)
     /// Control the tail, or the reading of a stream; answer with ``ConsoleEvent/read(_:)``.
     case read(ReadCommand)
     /// Copy this text to the terminal's clipboard; answer with ``ConsoleEvent/done(_:)`` or
@@ -64,7 +64,7 @@ extension PollingClient {
         case .pause(let isPaused): pause(isPaused)
         case .setInterval(let interval): setInterval(interval)
         case .openContext, .showContext, .pollContexts, .notify: break
-        case .reread, .perform, .stopMove, .read, .copy, .export, .redraw, .suspend, .quit: break
+        case .reread, .perform, .stop, .read, .copy, .export, .redraw, .suspend, .quit: break
         }
     }
 }

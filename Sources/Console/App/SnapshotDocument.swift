@@ -1,4 +1,3 @@
-import Foundation
 import Management
 public import Monitor
 
@@ -27,21 +26,7 @@ public struct SnapshotDocument: Encodable {
     public func encode(to encoder: any Encoder) throws { try parts.encode(to: encoder) }
 
     /// The document as text.
-    public func json() throws -> String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-        var text = ""
-        for scalar in String(decoding: try encoder.encode(self), as: UTF8.self).unicodeScalars {
-            // The encoder leaves these control characters as they are. Names of the broker may contain them, and
-            // terminals obey them.
-            if (0x7F...0x9F).contains(scalar.value) {
-                text += "\\u00" + String(scalar.value, radix: 16)
-            } else {
-                text.unicodeScalars.append(scalar)
-            }
-        }
-        return text
-    }
+    public func json() throws -> String { try printableJSON() }
 
     /// Adds a part; nil adds nothing.
     mutating func add<Value: Encodable>(_ name: String, _ value: Value?) {

@@ -31,6 +31,7 @@ extension ConsoleState {
         case .glance(let context, let result): take(result, of: context)
         case .performed(let mutation, let result): effects += performed(mutation, result)
         case .moving(let tally): moving?.tally = tally
+        case .drilled(let report): take(report)
         case .read(let news): take(news)
         case .interrupted(let moves): receipt = .interrupted(moves)
         case .trouble(let text): receipt = Receipt(outcome: .failed, text: text)
@@ -73,7 +74,8 @@ extension ConsoleState {
     mutating func updateOpenList() {
         var typed: String?
         if case .filter(let field) = dialog { typed = field.text }
-        // These two lists belong to the console, not to the monitor.
+        // These lists belong to the console, not to the monitor.
+        monitor[DrillBoard.list] = Sample(value: drills.entries)
         monitor[Board.list] = Sample(value: board.lines)
         monitor[.comparison] = comparison
         list.update(monitor, preview: typed, frozen: dialog?.freezesRows == true)

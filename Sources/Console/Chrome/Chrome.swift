@@ -14,9 +14,9 @@ enum Chrome {
         drawFooter(state, row: layout.footer, &canvas)
     }
 
-    /// Shows the progress of a move, or else a running tail, on the line above the receipt, in every panel.
+    /// Shows the progress of a move, or else a running drill or tail, on the line above the receipt, in every panel.
     private static func drawMove(_ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
-        guard let move = state.moveWords ?? state.readingLine else { return }
+        guard let move = state.moveWords ?? state.drillLine ?? state.readingLine else { return }
         canvas.rule(row: row)
         let words = TextWidth.cutEnd(move, canvas.size.columns - 6)
         canvas.put(" \(words) ", .title, column: 2, row: row)

@@ -2,11 +2,11 @@ import Foundation
 import Glibc
 import Synchronization
 
-/// Runs a command that the configuration names, within a time limit.
-struct Subprocess: Sendable {
+/// Runs a command that the user has named, within a time limit.
+package struct Subprocess: Sendable {
     /// Why a command has failed. Never contains its output.
-    struct Failure: Error, Hashable {
-        let reason: String
+    package struct Failure: Error, Hashable {
+        package let reason: String
     }
 
     /// The program, which is found by `PATH`, and its arguments.
@@ -19,6 +19,15 @@ struct Subprocess: Sendable {
     var input = ""
     /// Whether its standard output is returned; otherwise that is dropped.
     var isOutputKept = true
+    /// Whether its error output goes to this program's, although it has no terminal.
+    var showsErrors = false
+
+    /// Runs a command that does something, and waits for its end. It has no terminal, so ctrl-c does not cut it short.
+    package static func run(_ words: [String], environment: [String: String], limit: Duration) async throws(Failure) {
+        let command = Subprocess(
+            words: words, environment: environment, limit: limit, isOutputKept: false, showsErrors: true)
+        _ = try await onNewThread { () throws(Failure) in try command.run() }
+    }
 
     /// The running commands without a terminal. Each leads a process group. The lock is also held while a pipe is made or
     /// a command is started: otherwise a command could inherit the pipe that carries the password of another.
@@ -134,7 +143,7 @@ struct Subprocess: Sendable {
         var environment = environment
         if !hasTerminal {
             posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO)
-            drop(STDERR_FILENO)
+            if !showsErrors { drop(STDERR_FILENO) }
             for file in Self.inheritedFiles() { posix_spawn_file_actions_addclose(&actions, file) }
             // GnuPG's agent would open the terminal by this name, and ask for a passphrase over the screen.
             environment["GPG_TTY"] = nil

@@ -63,6 +63,7 @@ extension ConsoleState {
         if let run = bulkRun {
             return "\(run.verb) is at \(run.done) of \(run.total); wait, or \(keyName(of: .back)) stops it"
         }
+        if drills.running != nil { return "a drill runs; \(keyName(of: .stopMove)) stops it" }
         guard (past.present ?? monitor).probe?.hasEnded == false else { return nil }
         return "the probe runs; \(keyName(of: .probe)) in the Failover panel stops it"
     }

@@ -1,3 +1,5 @@
+import Management
+
 /// Numbers for a table: at most five cells wide, so that a column of them lines up and fits.
 ///
 /// `nil` means the broker does not provide the figure and is shown as "–"; 0 is a measurement.
@@ -52,15 +54,7 @@ enum Figures {
     }
 
     /// A count with every digit, in groups of three: "28,412".
-    static func exact(_ value: Int) -> String {
-        let digits = String(value.magnitude)
-        var text = ""
-        for (place, digit) in digits.enumerated() {
-            if place > 0, (digits.count - place).isMultiple(of: 3) { text.append(",") }
-            text.append(digit)
-        }
-        return value < 0 ? "-" + text : text
-    }
+    static func exact(_ value: Int) -> String { value.grouped }
 
     /// A number of messages in words: "1 message", "28,412 messages".
     static func messages(_ count: Int) -> String { count == 1 ? "1 message" : "\(exact(count)) messages" }

@@ -77,7 +77,8 @@ extension MessageMoving {
 
 extension Need {
     static let runningMove: Need = Need {
-        $0.moving == nil && $0.reading?.isActive != true ? "no messages are being moved or read" : nil
+        $0.moving == nil && $0.reading?.isActive != true && $0.drills.running == nil
+            ? "no move, tail or drill is running" : nil
     }
 
     static let noRunningMove = Need { state in

@@ -120,7 +120,7 @@ extension Form {
 
 extension Figures {
     /// A number with its noun: "1 queue", "1,200 queues".
-    static func counted(_ count: Int, _ noun: String) -> String { "\(exact(count)) \(noun)\(count == 1 ? "" : "s")" }
+    static func counted(_ count: Int, _ noun: String) -> String { count.counting(noun) }
 
     /// The first few names; the others are counted.
     static func some(_ names: [String], limit: Int = 5) -> String {

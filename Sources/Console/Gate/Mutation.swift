@@ -31,8 +31,8 @@ public struct Mutation: Sendable {
     let perform: @Sendable (Context) async throws(EndpointError) -> MutationResult
     /// Whether ``perform`` only reads from the broker, so that a read-only or locked console allows it.
     var onlyReads = false
-    /// Whether ``Effect/stopMove`` and quitting cancel ``perform``.
-    var isStoppable = false
+    /// What kind of long work it is; nil if it cannot be stopped. ``Effect/stop(_:)`` and quitting cancel ``perform``.
+    var job: Job?
     /// Updates the console after the receipt was written.
     var didEnd: @Sendable (inout ConsoleState, Result<MutationResult, EndpointError>) -> Void = { _, _ in }
     /// The object that the change creates. After a form its row is selected.
@@ -41,6 +41,14 @@ public struct Mutation: Sendable {
     var removes: ObjectRef?
     /// How to undo it. The confirmation sets this from ``BlastRadius/undo``, because it depends on what was read.
     var undo: Undo?
+
+    /// Work that takes long, and that ends cleanly when it is cancelled. One of each kind runs at a time.
+    public enum Job: Hashable, Sendable {
+        /// A move or copy of messages.
+        case move
+        /// One drill or several.
+        case drill
+    }
 
     /// The words for a change.
     struct Words: Hashable, Sendable {
@@ -76,8 +84,10 @@ public struct Mutation: Sendable {
         var otherBrokers: OtherBroker.Reader?
         /// Runs a tail.
         var readings: Readings?
-        /// Receives the progress of a move.
-        var report: @Sendable (MoveTally) -> Void = { _ in }
+        /// Run drills on this broker, and on a throw-away cluster.
+        var drills: (here: (any DrillRunning)?, apart: (any DrillRunning)?)
+        /// Receives the progress of a job.
+        var post: @Sendable (ConsoleEvent) -> Void = { _ in }
 
         /// The endpoint as a type with an optional feature. Throws if it does not have the feature.
         func endpoint<Feature>(as _: Feature.Type) throws(EndpointError) -> Feature {

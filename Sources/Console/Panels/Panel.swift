@@ -10,7 +10,7 @@ public final class Panel: Sendable {
     public static let all: [Panel] = [
         .overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .policies, .consumers,
         .users, .permissions, .vhosts, .parameters, .definitions, .contexts, .streams, .messages, .shovels,
-        .federationLinks, .featureFlags, .deprecatedFeatures,
+        .federationLinks, .featureFlags, .deprecatedFeatures, .audit, .drills,
     ]
 
     /// Its name in commands, key files and snapshots.

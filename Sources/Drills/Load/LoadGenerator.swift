@@ -11,6 +11,8 @@ public struct LoadGenerator: Sendable {
     private let plan: LoadPlan
     private let serverProcess: Int32?
     private let progressInterval: Duration
+    /// The beginning of the names of its queues.
+    var prefix = "warren.perf."
 
     /// A generator for one broker. With `serverProcess`, the broker's process id on this machine, it measures the
     /// broker's CPU time too. It reports progress about once per `progressInterval`.
@@ -45,13 +47,12 @@ public struct LoadGenerator: Sendable {
         _ progress: @escaping @Sendable (LoadProgress) -> Void
     ) async throws -> LoadReport {
         progress(LoadProgress(.preparing))
-        let queues = LoadQueues(plan: plan)
+        let queues = LoadQueues(plan: plan, prefix: prefix)
         let control = try await ClientConnection.open(uri, on: consuming)
         let result: Result<LoadReport, any Error>
         do {
             try await queues.declare(on: control)
-            let product = product(of: control)
-            let round = try await prepare(queues, product, publishing, consuming)
+            let round = try await prepare(queues, control.product, publishing, consuming)
             result = .success(try await round.run(progress: progress, every: progressInterval))
         } catch {
             result = .failure(error)
@@ -93,12 +94,5 @@ public struct LoadGenerator: Sendable {
             round.publishers.append(LoadPublisher(plan: plan, templates: templates, first: first, channel: channel))
         }
         return round
-    }
-
-    private func product(of connection: ClientConnection) -> String {
-        if let version = connection.serverProperties["warren_version"]?.text { return "Warren \(version)" }
-        let name = connection.serverProperties["product"]?.text ?? "?"
-        let version = connection.serverProperties["version"]?.text ?? "?"
-        return "\(name) \(version)"
     }
 }

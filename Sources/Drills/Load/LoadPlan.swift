@@ -14,6 +14,8 @@ public struct LoadPlan: Hashable, Sendable, Codable {
     public var isPersistent = false
     /// Maximum number of unconfirmed publishes of each publisher; 0 publishes without confirms.
     public var confirmWindow = 0
+    /// Whether a publisher fills its window, and waits until all of it is confirmed before it goes on.
+    public var confirmsInBatches = false
     /// Publishes of a transaction; 0 uses none.
     public var transactionSize = 0
     /// Deliveries acknowledged at once; 0 is automatic acknowledgement.

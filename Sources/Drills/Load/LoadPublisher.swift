@@ -90,13 +90,20 @@ final class LoadPublisher: @unchecked Sendable {
         }
     }
 
+    /// How many more publishes may be unconfirmed. A batch begins only when the one before is confirmed.
+    private var roomInWindow: Int {
+        let window = UInt64(plan.confirmWindow)
+        let start = plan.confirmsInBatches ? confirmedUpTo - confirmedUpTo % window : confirmedUpTo
+        return Int(start + window - published)
+    }
+
     /// How many may be published now.
     private func allowance(at now: UInt64) -> Int {
         guard failure == nil, channel.isWritable, !isCommitting else { return 0 }
         // After the stop, an open transaction is still finished, without a rate limit.
         if isStopped { return openPublishes == 0 ? 0 : min(burst, plan.transactionSize - openPublishes) }
         var allowed = burst
-        if plan.confirmWindow > 0 { allowed = min(allowed, plan.confirmWindow - Int(published - confirmedUpTo)) }
+        if plan.confirmWindow > 0 { allowed = min(allowed, roomInWindow) }
         if plan.transactionSize > 0 { allowed = min(allowed, plan.transactionSize - openPublishes) }
         if allowed > 0, let due = pace?.due(at: now) { allowed = min(allowed, due) }
         return allowed
@@ -133,7 +140,7 @@ final class LoadPublisher: @unchecked Sendable {
     private func goOn(at now: UInt64) {
         guard !isScheduled, failure == nil, channel.isWritable, !isCommitting else { return }
         if isStopped, openPublishes == 0 { return }
-        if plan.confirmWindow > 0, published - confirmedUpTo >= UInt64(plan.confirmWindow) { return }
+        if plan.confirmWindow > 0, roomInWindow == 0 { return }
         isScheduled = true
         let wait = isStopped ? 0 : pace?.wait(at: now) ?? 0
         let turn: @Sendable (ClientChannel) -> Void = { [weak self] _ in

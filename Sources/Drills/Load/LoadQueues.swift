@@ -10,9 +10,9 @@ struct LoadQueues {
     /// Channels that queues are declared and deleted on.
     private static let lanes = 32
 
-    /// The queues for a plan, with unique names.
-    init(plan: LoadPlan) {
-        let stem = "warren.perf.\(UInt64.random(in: .min ... .max))"
+    /// The queues for a plan, with unique names that begin with a prefix.
+    init(plan: LoadPlan, prefix: String) {
+        let stem = "\(prefix)\(UInt64.random(in: .min ... .max))"
         names = plan.queues == 1 ? [stem] : (0..<plan.queues).map { "\(stem).\($0)" }
         // A quorum queue is always durable.
         isDurable = plan.isPersistent || plan.queueType == "quorum"

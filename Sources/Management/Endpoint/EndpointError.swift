@@ -38,6 +38,14 @@ extension EndpointError {
         default: false
         }
     }
+
+    /// Whether the broker answered and refused the request.
+    public var isRefusal: Bool {
+        switch self {
+        case .forbidden, .notFound, .refused, .unauthorized: true
+        default: false
+        }
+    }
 }
 
 extension EndpointError: CustomStringConvertible {

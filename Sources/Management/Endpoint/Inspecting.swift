@@ -52,6 +52,10 @@ public protocol Inspecting: Sendable {
 
     /// Every queue of a vhost, or of all that the user may see, with its policy and without statistics.
     func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo]
+
+    /// The queues that hold messages, each only with its name, its number of messages and their bytes. It complements
+    /// ``everyQueue(vhost:)`` in a tenth of the bytes of the whole statistics.
+    func queueContents(vhost: String?) async throws(EndpointError) -> [QueueInfo]
 }
 
 extension Inspecting {
@@ -67,6 +71,36 @@ extension Inspecting {
             let page = try await self.queues(request)
             queues += page.items
             if page.items.isEmpty || queues.count >= page.filteredCount { return queues }
+            request.page += 1
+        }
+    }
+
+    /// For endpoints whose list of every queue has the statistics.
+    public func queueContents(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
+        try await everyQueue(vhost: vhost).filter { $0.messages ?? 0 > 0 }
+    }
+
+    /// Every exchange of a vhost, or of all that the user may see.
+    public func everyExchange(vhost: String?) async throws(EndpointError) -> [ExchangeInfo] {
+        try await everyPage(in: vhost, exchanges)
+    }
+
+    /// Every channel of a vhost, or of all that the user may see.
+    public func everyChannel(vhost: String?) async throws(EndpointError) -> [ChannelInfo] {
+        try await everyPage(in: vhost, channels)
+    }
+
+    private func everyPage<Item>(
+        in vhost: String?, _ list: (ListRequest) async throws(EndpointError) -> Page<Item>
+    ) async throws(EndpointError) -> [Item] {
+        var found: [Item] = []
+        var request = ListRequest(vhost: vhost)
+        while true {
+            let page = try await list(request)
+            // If the list has become shorter, the endpoint answers with another page.
+            guard page.page == request.page else { return found }
+            found += page.items
+            if page.items.isEmpty || found.count >= page.filteredCount { return found }
             request.page += 1
         }
     }

@@ -34,6 +34,7 @@ enum Sanitizer {
 extension String {
     /// The text as the console shows it: nothing in it controls the terminal, reorders the line or is invisible.
     public var visible: String {
+        guard unicodeScalars.contains(where: { Sanitizer.visible($0).scalar != $0 }) else { return self }
         var text = ""
         text.unicodeScalars.append(contentsOf: unicodeScalars.map { Sanitizer.visible($0).scalar })
         return text

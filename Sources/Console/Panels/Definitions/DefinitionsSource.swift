@@ -10,7 +10,7 @@ public struct DefinitionsSource: Hashable, Sendable {
     /// The file's path, the context's name or the broker's address, without a password.
     public var name: String
     /// They hold hashes, and the passwords in URIs.
-    var definitions: BrokerDefinitions
+    public internal(set) var definitions: BrokerDefinitions
     /// Users that the broker has but does not export: those of Warren's option `--user`.
     var unexportedUsers: [String] = []
 

@@ -14,6 +14,8 @@ struct Listing: Sendable {
     let arranger: any ListArranger
     /// What the list can be sorted by.
     let sortKeys: [SortKey]
+    /// The index of the sort key that the list begins with.
+    var firstSortKey = 0
     /// What a tall screen shows of the selected object, under the list.
     let preview: Preview
     /// The action that creates an object, which an empty list suggests; nil for none.

@@ -30,7 +30,7 @@ struct ObjectList: Sendable {
     /// Whether only rows that need attention are shown.
     var problemsOnly = false
     /// The order of the rows; nil if they are in the order of the broker.
-    var order: ListOrder? = ListOrder(key: 0)
+    var order: ListOrder?
     /// The object that is open in detail, which need not be listed.
     var opened: ObjectRef?
     /// The part of the detail that receives the keys, and the selection in it.
@@ -49,7 +49,10 @@ struct ObjectList: Sendable {
 
     private enum Landing { case stay, first, last }
 
-    init(_ panel: Panel) { self.panel = panel }
+    init(_ panel: Panel) {
+        self.panel = panel
+        order = ListOrder(key: panel.listing?.firstSortKey ?? 0)
+    }
 
     /// The object that actions are about.
     var target: ObjectRef? { opened ?? selection }

@@ -21,7 +21,7 @@ enum ObjectListView {
     // MARK: Scope
 
     /// Draws how much is listed and the totals, or the filter that is being typed.
-    private static func drawScope(_ listing: Listing, _ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
+    static func drawScope(_ listing: Listing, _ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
         if case .filter(let field) = state.dialog { return drawFilter(field, listing, state, row: row, &canvas) }
         guard let scope = listing.scope(state.monitor) else { return }
         let list = state.list
@@ -158,14 +158,4 @@ enum ObjectListView {
         }
     }
 
-}
-
-extension EndpointError {
-    /// Whether the broker answered and refused the request.
-    var isRefusal: Bool {
-        switch self {
-        case .forbidden, .notFound, .refused, .unauthorized: true
-        default: false
-        }
-    }
 }

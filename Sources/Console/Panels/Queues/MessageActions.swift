@@ -69,9 +69,10 @@ extension Mutation {
             },
             perform: { context throws(EndpointError) in
                 guard let mover = context.mover else { throw .notBegun("the move", reason: "no AMQP address is known") }
-                return .moved(try await mover.move(order, at: context.endpoint, report: context.report), by: order)
+                let tally = try await mover.move(order, at: context.endpoint) { context.post(.moving($0)) }
+                return .moved(tally, by: order)
             },
-            isStoppable: true,
+            job: .move,
             didEnd: { state, _ in
                 if state.moving?.isStopping == true { state.receipt?.text += "; stopped" }
                 state.moving = nil

@@ -1,0 +1,117 @@
+import Management
+
+/// The policies of a broker: which one applies to an object, and how one object gets other settings.
+struct PolicyBook {
+    private struct Entry {
+        let policy: PolicyInfo
+        let pattern: PolicyPattern
+        /// What every matching name begins with. Most names are ruled out by it, much faster than by the pattern.
+        let prefix: [UInt8]
+    }
+
+    /// Identifies the policies that compete for an object.
+    private struct Group: Hashable {
+        let vhost: String
+        let queueType: String?
+        let isOperator: Bool
+    }
+
+    /// The highest priority first.
+    private var entries: [Group: [Entry]] = [:]
+    /// By vhost, without operator policies.
+    private let ordinary: [String: [PolicyInfo]]
+    private let byName: [ObjectID: PolicyInfo]
+    private let topPriority: [String: Int]
+    /// The policies whose patterns cannot be matched here.
+    private(set) var unreadable: [PolicyInfo] = []
+
+    init(_ policies: [PolicyInfo]) {
+        ordinary = Dictionary(grouping: policies.filter { !$0.isOperator }, by: \.vhost)
+        byName = Dictionary(policies.filter { !$0.isOperator }.map { ($0.id, $0) }) { $1 }
+        topPriority = ordinary.mapValues { $0.map(\.priority).max() ?? 0 }
+        for policy in policies.sorted(by: { ($1.priority, $0.name) < ($0.priority, $1.name) }) {
+            guard let pattern = try? PolicyPattern(policy.pattern) else {
+                unreadable.append(policy)
+                continue
+            }
+            let entry = Entry(policy: policy, pattern: pattern, prefix: Self.prefix(of: policy.pattern))
+            for type in [nil, "classic", "quorum", "stream"] where policy.isFor(type) {
+                entries[Group(vhost: policy.vhost, queueType: type, isOperator: policy.isOperator), default: []].append(
+                    entry)
+            }
+        }
+    }
+
+    /// The letters and digits behind `^`, without the last one, which a repetition may follow.
+    private static func prefix(of pattern: String) -> [UInt8] {
+        guard pattern.hasPrefix("^"), !pattern.contains("|") else { return [] }
+        return Array(
+            pattern.dropFirst().prefix { $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }.utf8
+                .dropLast())
+    }
+
+    /// The policy that a broker would choose for a queue of a type, or with nil for an exchange.
+    func matching(_ id: ObjectID, _ queueType: String?, isOperator: Bool) -> PolicyInfo? {
+        entries[Group(vhost: id.vhost, queueType: queueType, isOperator: isOperator)]?.first {
+            id.name.utf8.starts(with: $0.prefix) && $0.pattern.matches(id.name)
+        }?.policy
+    }
+
+    /// The settings of the policy that the broker names for an object.
+    func definition(_ policy: String?, in vhost: String) -> [String: JSONValue] {
+        policy.flatMap { byName[ObjectID(vhost: vhost, name: $0)] }?.definition ?? [:]
+    }
+
+    /// The settings of a queue's policy and operator policy together. RabbitMQ 3.10 lists neither them nor the operator
+    /// policy without statistics. Of two numbers the smaller one counts (RabbitMQ, "Policies": operator policies).
+    func definition(of queue: QueueInfo) -> [String: JSONValue] {
+        if let reported = queue.effectivePolicyDefinition { return reported }
+        let limiting = matching(queue.id, queue.type ?? "classic", isOperator: true)?.definition ?? [:]
+        return definition(queue.policy, in: queue.vhost).merging(limiting) { own, limit in
+            guard let own = own.integerValue, let limit = limit.integerValue else { return limit }
+            return .integer(min(own, limit))
+        }
+    }
+
+    /// The change that gives one queue or exchange more settings, and leaves all others as they are.
+    func adding(
+        _ settings: [String: JSONValue], to id: ObjectID, among kind: String, whosePolicyIs old: String?
+    ) -> Change {
+        let name = "audit.\(kind == "queues" ? "queue" : "exchange").\(id.name)"
+        let top = topPriority[id.vhost] ?? 0
+        let policy = PolicyInfo(
+            vhost: id.vhost, name: name, pattern: "^\(Self.escaped(id.name))$", appliesTo: kind,
+            priority: top == .max ? top : top + 1, definition: definition(old, in: id.vhost).merging(settings) { $1 })
+        return .setPolicy(policy, replacing: old == name ? nil : old, seen: ordinary[id.vhost] ?? [])
+    }
+
+    private static func escaped(_ name: String) -> String {
+        var pattern = String.UnicodeScalarView()
+        for scalar in name.unicodeScalars {
+            if #"\^$.|?*+()[]{}"#.unicodeScalars.contains(scalar) { pattern.append("\\") }
+            pattern.append(scalar)
+        }
+        return String(pattern)
+    }
+}
+
+extension PolicyInfo {
+    /// Settings that some types of queues lack, with the types that have them. A policy with such a setting does not apply
+    /// to the other types at all (RabbitMQ, `rabbit_queue_type:is_policy_applicable`).
+    private static let types: [String: Set<String>] = [
+        "ha-mode": ["classic"], "ha-sync-mode": ["classic"], "ha-promote-on-failure": ["classic"],
+        "ha-promote-on-shutdown": ["classic"], "queue-mode": ["classic"], "max-priority": ["classic"],
+        "queue-master-locator": ["classic"], "delivery-limit": ["quorum"], "dead-letter-strategy": ["quorum"],
+        "target-group-size": ["quorum"], "max-age": ["stream"], "stream-max-segment-size-bytes": ["stream"],
+        "initial-cluster-size": ["stream"], "expires": ["classic", "quorum"], "message-ttl": ["classic", "quorum"],
+        "dead-letter-exchange": ["classic", "quorum"], "max-length": ["classic", "quorum"],
+        "overflow": ["classic", "quorum"],
+    ]
+
+    /// Whether it is for queues of a type, or with nil for exchanges.
+    fileprivate func isFor(_ queueType: String?) -> Bool {
+        guard let queueType else { return ["all", "exchanges"].contains(appliesTo) }
+        return ["all", "queues", "\(queueType)_queues", "\(queueType)s"].contains(appliesTo)
+            && definition.keys.allSatisfy { Self.types[$0]?.contains(queueType) ?? true }
+    }
+}

@@ -1,0 +1,86 @@
+import Management
+
+/// The findings that a user has accepted, one a line: a rule, then optionally a name, then optionally `in` and a vhost.
+/// In each of them `*` stands for any text.
+///
+/// ```text
+/// # Old prices are worthless.
+/// message-expiry prices.*
+/// * * in staging
+/// ```
+public struct IgnoreList: Sendable {
+    /// A line that cannot be used.
+    public struct Problem: Error, Hashable, CustomStringConvertible {
+        /// Where it is, what is wrong, and what to do.
+        public let description: String
+    }
+
+    private struct Entry {
+        let line: Int
+        let rules: Set<Rule>
+        let name: Glob
+        let vhost: Glob
+    }
+
+    private var entries: [Entry] = []
+
+    /// Reads the text of a file. Empty lines, and lines that begin with `#`, are skipped.
+    public init(_ text: String) throws(Problem) {
+        // Some editors begin a file with a byte order mark.
+        let text = text.trimmingPrefix("\u{FEFF}")
+        for (line, content) in zip(1..., text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)) {
+            var words = content.split(whereSeparator: \.isWhitespace)[...]
+            guard let first = words.popFirst(), !first.hasPrefix("#") else { continue }
+            let rules = Set(Rule.allCases.filter { Glob(first).matches($0.rawValue) })
+            guard !rules.isEmpty else {
+                throw Problem(description: "line \(line): there is no rule '\(first)'; --list-rules names them")
+            }
+            let split = words.dropLast().lastIndex(of: "in")
+            let (name, vhost) = (words[..<(split ?? words.endIndex)], split.map { words[($0 + 1)...] } ?? [])
+            func glob(_ words: ArraySlice<Substring>) -> Glob {
+                Glob(words.isEmpty ? "*" : words.joined(separator: " "))
+            }
+            entries.append(Entry(line: line, rules: rules, name: glob(name), vhost: glob(vhost)))
+        }
+    }
+
+    /// Ignores nothing.
+    public init() {}
+
+    /// The findings that no line names, and the numbers of the lines that name no finding.
+    func apply(to findings: [Finding]) -> (kept: [Finding], unused: [Int]) {
+        var used: Set<Int> = []
+        let kept = findings.filter { finding in
+            let id = finding.subject.id
+            let lines = entries.filter {
+                $0.rules.contains(finding.rule) && $0.name.matches(id.name) && $0.vhost.matches(id.vhost)
+            }
+            used.formUnion(lines.map(\.line))
+            return lines.isEmpty
+        }
+        return (kept, entries.map(\.line).filter { !used.contains($0) })
+    }
+}
+
+/// A text in which `*` stands for any text.
+private struct Glob: Sendable {
+    /// The texts between the stars.
+    private let parts: [[UInt8]]
+
+    init(_ text: some StringProtocol) {
+        parts = Array(text.utf8).split(separator: UInt8(ascii: "*"), omittingEmptySubsequences: false).map(Array.init)
+    }
+
+    func matches(_ text: String) -> Bool {
+        guard parts.count > 1, let first = parts.first, let last = parts.last else {
+            return parts.first?.elementsEqual(text.utf8) == true
+        }
+        guard text.utf8.starts(with: first) else { return false }
+        var rest = Array(text.utf8).dropFirst(first.count)
+        for part in parts.dropFirst().dropLast() where !part.isEmpty {
+            guard let found = rest.firstRange(of: part) else { return false }
+            rest = rest[found.upperBound...]
+        }
+        return rest.suffix(last.count).elementsEqual(last)
+    }
+}

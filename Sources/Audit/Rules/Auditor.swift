@@ -1,0 +1,109 @@
+import Management
+
+/// Applies all rules to a survey. Each group of rules is an extension in a file of its own.
+struct Auditor {
+    let survey: Survey
+    let policies: PolicyBook
+    let routing: Routing
+    /// The queues that are audited.
+    let queues: [QueueFacts]
+    let queuesByID: [QueueID: QueueFacts]
+    let consumers: [QueueID: [ConsumerInfo]]
+    /// The channels whose consumers share one prefetch.
+    let limitedChannels: Set<String>
+    /// The vhosts that have an exchange of the delayed-message plugin.
+    let delayingVhosts: Set<String>
+    /// The names of the nodes. If the user may not list them: those that queues name.
+    let nodes: [String]
+
+    init(_ survey: Survey) {
+        self.survey = survey
+        let policies = PolicyBook(survey.policies)
+        self.policies = policies
+        routing = Routing(survey, policies)
+        queues = survey.queues.compactMap { QueueFacts($0, policies, on: survey.broker) }
+        queuesByID = Dictionary(queues.map { ($0.id, $0) }) { $1 }
+        consumers = Dictionary(grouping: survey.consumers ?? []) { $0.queue ?? QueueID(vhost: "", name: "") }
+        delayingVhosts = Set(survey.exchanges.filter { $0.type == "x-delayed-message" }.map(\.vhost))
+        limitedChannels = Set(survey.channels.filter { $0.globalPrefetchCount ?? 0 > 0 }.map(\.name))
+        let named = survey.queues.lazy.flatMap { ($0.members ?? []) + ($0.mirrors ?? []) + [$0.node].compactMap { $0 } }
+        nodes = survey.nodes.isEmpty ? Set(named).sorted() : survey.nodes.map(\.name)
+    }
+
+    /// All findings, in no special order.
+    var findings: [Finding] {
+        let routes = Dictionary(queues.map { ($0.id, deadLetterRoutes(of: $0)) }) { $1 }
+        let targets = Set(routes.flatMap { id, routes in routes.flatMap { $0.queueIDs(in: id.vhost) } })
+        let own = Dictionary(
+            queues.map { queue in
+                (
+                    queue.id,
+                    lifetime(of: queue) + limits(of: queue, holdsDeadLetters: targets.contains(queue.id))
+                        + replicas(of: queue)
+                )
+            }
+        ) { $1 }
+        var all = publishers + exchanges + leaders
+        for queue in queues {
+            all += own[queue.id] ?? []
+            all += deadLetters(of: queue, routes: routes, findings: own) + consuming(of: queue)
+        }
+        return all
+    }
+
+    /// A finding about a queue. The queue itself is the weak step, unless steps `behind` it are given.
+    func finding(
+        _ rule: Rule, _ severity: Severity, _ queue: QueueFacts, behind: [Path.Step]? = nil, loss: String,
+        remedy: String, changes: @autoclosure () -> [Change] = []
+    ) -> Finding {
+        let count = consumers[queue.id]?.count ?? 0
+        let end =
+            survey.consumers == nil ? [] : [Path.Step(.end, count == 0 ? "no consumer" : count.counting("consumer"))]
+        let sources = routing.sources[queue.id] ?? []
+        var via = sources.first?.routingKey ?? ""
+        if sources.count > 1 { via += "\(via.isEmpty ? "" : ", ")\((sources.count - 1).counting("more binding"))" }
+        let steps = [
+            Path.Step(.exchange, sources.first?.source ?? ""),
+            Path.Step(.queue, queue.name, via: via, isWeak: behind == nil),
+        ]
+        return Finding(
+            rule: rule, severity: severity, path: Path(steps + (behind ?? end)),
+            subject: Finding.Subject(kind: .queue, id: queue.id), loss: loss, remedy: remedy,
+            changes: survey.isLive ? changes() : [], queues: [queue.id])
+    }
+
+    /// The change that gives one queue more settings; none if the broker has no policies.
+    func setting(_ settings: [String: JSONValue], of queue: QueueFacts) -> [Change] {
+        guard survey.broker.hasPolicies else { return [] }
+        return [policies.adding(settings, to: queue.id, among: "queues", whosePolicyIs: queue.info.policy)]
+    }
+
+    /// The declaration of a queue that keeps what would be lost, as safely as this broker can; none if it exists.
+    func keeper(_ id: QueueID) -> [Change] {
+        guard queuesByID[id] == nil else { return [] }
+        let isQuorum = survey.broker.queueTypes.contains("quorum")
+        var arguments: [String: JSONValue] = isQuorum ? ["x-queue-type": "quorum"] : [:]
+        if survey.broker.isRabbitMQ4 { arguments["x-delivery-limit"] = -1 }
+        let declaration = Change.declareQueue(id, arguments: arguments)
+        // Its name may match the very policy that causes the loss. A policy of its own, which does nothing, comes first.
+        guard policies.matching(id, isQuorum ? "quorum" : "classic", isOperator: false) != nil else {
+            return [declaration]
+        }
+        return [
+            policies.adding(["overflow": "reject-publish"], to: id, among: "queues", whosePolicyIs: nil), declaration,
+        ]
+    }
+
+    /// The changes that bind a new queue to an exchange.
+    func keeper(named name: String, behind exchange: ObjectID, key: String = "") -> [Change] {
+        keeper(QueueID(vhost: exchange.vhost, name: name))
+            + [.bind(BindingInfo(vhost: exchange.vhost, source: exchange.name, destination: name, routingKey: key))]
+    }
+
+    /// A time in milliseconds as words, in the largest unit that keeps it exact.
+    static func time(_ milliseconds: Int) -> String {
+        let units = [(86_400_000, "day"), (3_600_000, "hour"), (60_000, "minute"), (1_000, "second")]
+        let unit = units.first { milliseconds > 0 && milliseconds.isMultiple(of: $0.0) }
+        return unit.map { (milliseconds / $0.0).counting($0.1) } ?? "\(milliseconds.grouped) ms"
+    }
+}

@@ -1,0 +1,88 @@
+/// What a drill did and saw, and its verdict.
+public struct DrillReport: Hashable, Sendable, Codable {
+    /// The answer to a claim, from the mildest to the worst.
+    public enum Verdict: String, CaseIterable, Comparable, Sendable, Codable {
+        /// The experiment is not possible here.
+        case skipped
+        /// The experiment only measures: no figure would break a promise.
+        case measured
+        /// The broker did what the claim says.
+        case holds
+        /// It did not, and its documentation says so.
+        case failsAsDocumented = "fails as documented"
+        /// The experiment was stopped, or broke off for a reason that says nothing about the claim.
+        case unfinished
+        /// The broker broke its promise.
+        case fails
+
+        /// Whether the left one is milder.
+        public static func < (left: Verdict, right: Verdict) -> Bool {
+            allCases.firstIndex(of: left) ?? 0 < allCases.firstIndex(of: right) ?? 0
+        }
+    }
+
+    /// One experiment of a drill.
+    public struct Check: Hashable, Sendable, Codable {
+        /// What it tests.
+        public var claim: String
+        /// What it did, or without a verdict what it sets out to do; empty if it was skipped.
+        public var did: String
+        /// Whether the drill's claim stays untested without it.
+        public var isMain: Bool
+        /// What it saw, or why it was skipped.
+        public var saw = ""
+        /// Its verdict; nil while it runs.
+        public var verdict: Verdict?
+        /// The numbers of `saw` and `table` by name, for scripts.
+        public var figures: [String: Double] = [:]
+        /// More of what it saw.
+        public var table: Table?
+
+        /// An experiment that has not ended.
+        public init(claim: String, did: String, isMain: Bool = false) {
+            self.claim = claim
+            self.did = did
+            self.isMain = isMain
+        }
+    }
+
+    /// A small table, and a bar chart of one of its figures.
+    public struct Table: Hashable, Sendable, Codable {
+        /// The titles of the columns.
+        public var heads: [String]
+        /// The cells, row by row.
+        public var rows: [[String]]
+        /// The length of a bar behind each row, in any unit; empty for no chart.
+        public var bars: [Double]
+
+        /// A table, by default without a chart.
+        public init(_ heads: [String], rows: [[String]] = [], bars: [Double] = []) {
+            self.heads = heads
+            self.rows = rows
+            self.bars = bars
+        }
+    }
+
+    /// The drill.
+    public let drill: Drill
+    /// Where it ran: "RabbitMQ 4.3.6, 3 nodes".
+    public var broker = ""
+    /// Its experiments so far.
+    public var checks: [Check] = []
+    /// What went wrong outside the experiments, such as a queue that could not be deleted.
+    public var problems: [String] = []
+    /// How long it has taken.
+    public var seconds = 0.0
+    /// The worst verdict of its experiments; nil while it runs.
+    public private(set) var verdict: Verdict?
+
+    /// The report of a drill that begins.
+    public init(_ drill: Drill) { self.drill = drill }
+
+    /// Gives the verdict. With a problem it is at best ``Verdict/unfinished``, and it does not hold if its main
+    /// experiment was skipped.
+    public mutating func finish() {
+        verdict = (checks.map { $0.verdict ?? .unfinished } + [problems.isEmpty ? .skipped : .unfinished]).max()
+        if verdict == .holds, checks.contains(where: { $0.isMain && $0.verdict == .skipped }) { verdict = .skipped }
+    }
+}

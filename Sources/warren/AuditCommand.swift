@@ -1,0 +1,123 @@
+import ArgumentParser
+import Audit
+import Console
+import Foundation
+import Management
+import Terminal
+
+/// `warren audit`: the paths on which a broker can lose messages.
+struct AuditCommand: AsyncParsableCommand {
+    enum Format: String, ExpressibleByArgument, CaseIterable {
+        case text, json, sarif, markdown
+    }
+
+    enum Level: String, ExpressibleByArgument, CaseIterable {
+        case note, warning, critical, never
+    }
+
+    static let configuration = CommandConfiguration(
+        commandName: "audit", abstract: "List the paths on which a broker can lose messages.",
+        discussion: """
+            It only reads. Without --connect, --context and --file it audits the broker at \(localBroker). The console's \
+            panel :audit shows the same, and makes changes by key.
+
+            Exit codes: 0 no finding of the level --fail-on, 1 there is one, 69 unreachable, 77 not permitted.
+            """)
+
+    private static let localBroker = "http://127.0.0.1:15672"
+
+    @OptionGroup var remote: EndpointOptions
+
+    @Option(help: ArgumentHelp("Audit a file of definitions instead of a broker.", valueName: "file"))
+    var file: String?
+
+    @Option(help: ArgumentHelp("Only this vhost.", valueName: "name"))
+    var vhost: String?
+
+    @Option(help: "How to write the report.")
+    var format = Format.text
+
+    @Option(help: ArgumentHelp("The mildest finding that makes the exit code 1.", valueName: "level"))
+    var failOn = Level.warning
+
+    @Option(
+        help: ArgumentHelp(
+            "Findings to leave out, one a line: RULE [NAME] [in VHOST].",
+            discussion: "* stands for any text, and # begins a comment line.", valueName: "file"))
+    var ignore: String?
+
+    @Flag(help: "Name the rules, and audit nothing.")
+    var listRules = false
+
+    func validate() throws {
+        if listRules, format != .text { throw ValidationError("--list-rules prints only text") }
+        if file != nil, remote.namesBroker { throw ValidationError("name a broker or --file, not both") }
+    }
+
+    func run() async throws {
+        if listRules {
+            for rule in Rule.allCases { print("\(TextWidth.padRight(rule.rawValue, 28))  \(rule.summary)") }
+            return
+        }
+        let ignores = try ignoreList()
+        let report = AuditReport(try await survey(), ignoring: ignores)
+        switch format {
+        case .text: print(report.text.map(\.visible).joined(separator: "\n"))
+        case .markdown: print(report.markdown.map(\.visible).joined(separator: "\n"))
+        case .json: print(try report.json.printableJSON())
+        case .sarif:
+            let uri = file?.addingPercentEncoding(withAllowedCharacters: .urlPathAllowed) ?? report.source
+            print(try report.sarif(version: BrokerOptions.version, uri: uri).printableJSON())
+        }
+        guard let level = Severity(rawValue: failOn.rawValue), report.findings.contains(where: { $0.severity >= level })
+        else { return }
+        throw ExitCode(ExitStatus.no.rawValue)
+    }
+
+    private func survey() async throws -> Survey {
+        if let file {
+            let survey: Survey
+            do throws(EndpointError) {
+                survey = Survey(try DefinitionsSource.read(file: file).definitions, file: file, vhost: vhost)
+            } catch {
+                guard case .notBegun(_, let reason) = error else { throw error.failure }
+                throw Failure("--file: \(reason)", .usage)
+            }
+            guard survey.isEmpty else { return survey }
+            throw Failure("--file: \(file) has no queue or exchange\(vhost.map { " in vhost '\($0)'" } ?? "")", .usage)
+        }
+        var remote = remote
+        if !remote.namesBroker { remote.addresses = [Self.localBroker] }
+        return try await remote.withEndpoint { endpoint, target in
+            do throws(EndpointError) {
+                return try await Survey.read(endpoint, vhost: vhost ?? target.context?.vhost)
+            } catch {
+                guard case .notFound = error, vhost != nil else { throw error }
+                throw Failure("--vhost: \(error.message)", .usage)
+            }
+        }
+    }
+
+    private func ignoreList() throws -> IgnoreList {
+        guard let ignore else { return IgnoreList() }
+        guard FileManager.default.fileExists(atPath: ignore) else {
+            throw Failure("--ignore \(ignore): there is no such file", .usage)
+        }
+        do {
+            let handle = try FileHandle(forReadingFrom: URL(filePath: ignore))
+            let data = try handle.read(upToCount: Self.largestIgnoreFile + 1) ?? Data()
+            guard data.count <= Self.largestIgnoreFile else {
+                throw Failure("--ignore \(ignore): it is larger than 1 MiB", .usage)
+            }
+            return try IgnoreList(String(decoding: data, as: UTF8.self))
+        } catch let problem as IgnoreList.Problem {
+            throw Failure("--ignore \(ignore): \(problem)", .usage)
+        } catch let failure as Failure {
+            throw failure
+        } catch {
+            throw Failure("--ignore \(ignore): \(error.localizedDescription)", .usage)
+        }
+    }
+
+    private static let largestIgnoreFile = 1 << 20
+}

@@ -1,0 +1,221 @@
+import AMQPClient
+import ArgumentParser
+import Console
+import Drills
+import Foundation
+import Management
+import ManagementClient
+import Terminal
+
+/// `warren drill`: experiments that prove or refute what is said about a broker's reliability.
+struct DrillCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "drill", abstract: "Test on a live broker whether messages survive.",
+        subcommands: [List.self, Run.self])
+
+    struct List: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Name the drills and their claims.")
+
+        func run() {
+            for drill in Drill.allCases { print("\(TextWidth.padRight(drill.rawValue, 12))  \(drill.claim)") }
+        }
+    }
+
+    struct Run: AsyncParsableCommand {
+        enum Format: String, ExpressibleByArgument, CaseIterable {
+            case text, json
+        }
+
+        static let configuration = CommandConfiguration(
+            abstract: "Run drills, by default all of them.",
+            discussion: """
+                Without --uri each drill gets a throw-away cluster of three nodes, and cuts their power. With --uri it \
+                runs on that broker, in queues named warren.drill.*, and loads it fully for some seconds. Without \
+                --management the broker's policies apply to these queues, so use a vhost without policies. A drill \
+                deletes its queues and restarts the nodes that it has crashed, also after ctrl-c.
+
+                Exit codes: 0 no claim fails, 1 a claim fails, 69 a drill could not finish, 128 + its number after a signal.
+                """)
+
+        @Argument(
+            help: ArgumentHelp("The drills; 'warren drill list' names them.", valueName: "name"), transform: Self.drill)
+        var drills: [Drill] = []
+
+        @Option(
+            name: .customLong("uri"),
+            help: ArgumentHelp(
+                "AMQP URL of a broker; give one for each of its nodes.",
+                discussion: """
+                    Without a login in it, WARREN_USER and WARREN_PASSWORD count; guest/guest otherwise. Another machine \
+                    needs amqps and https, or --insecure.
+                    """,
+                valueName: "amqp-url"))
+        var uris: [String] = []
+
+        @Option(
+            help: ArgumentHelp("The broker's management API, for policies and the names of nodes.", valueName: "url"))
+        var management: [String] = []
+
+        @Option(
+            help: ArgumentHelp(
+                "A shell command that kills a node at once. Without it, steps with a crash are skipped.",
+                discussion: """
+                    The node's name is appended as an argument; without --management that is HOST:PORT of its --uri. \
+                    WARREN_NODE_NUMBER is the position of that --uri, from 1. Some drills crash all nodes.
+                    """, valueName: "command"))
+        var crashCommand: String?
+
+        @Option(
+            help: ArgumentHelp(
+                "Likewise a command that starts the node again, and returns. Several may run at once.",
+                valueName: "command"))
+        var restartCommand: String?
+
+        /// The main command takes these options wherever they stand, so they can only be read through its group.
+        @OptionGroup(visibility: .private) var remote: EndpointOptions
+
+        @Option(help: ArgumentHelp("How long end-to-end runs.", valueName: "seconds"))
+        var duration = 60.0
+
+        @Option(help: ArgumentHelp("How long each rate is measured.", valueName: "seconds"))
+        var measure = 1.0
+
+        @Option(help: "Repeats the random choices of an earlier run.")
+        var seed: UInt64?
+
+        @Option(help: "text or json.")
+        var format = Format.text
+
+        /// A crashed node must start again, and that may take minutes.
+        private static let cleanupPatience = Duration.seconds(600)
+        private static let width = 100
+
+        private static func drill(_ name: String) throws -> Drill {
+            guard let drill = Drill(rawValue: name) else {
+                throw ValidationError("use \(Drill.allCases.map(\.rawValue).joined(separator: ", "))")
+            }
+            return drill
+        }
+
+        func validate() throws {
+            if (crashCommand == nil) != (restartCommand == nil) {
+                throw ValidationError("--crash-command and --restart-command belong together")
+            }
+            for case let command? in [crashCommand, restartCommand] {
+                // The shell would run the node's name as a program.
+                guard command.last(where: { !$0.isWhitespace }).map(";&|".contains) ?? true else { continue }
+                throw ValidationError("'\(command)' must end with a command, to which the node's name is appended")
+            }
+            if uris.isEmpty, crashCommand != nil || !management.isEmpty {
+                throw ValidationError("--management and --crash-command need --uri: the AMQP address of each node")
+            }
+            if remote.namesBroker || !remote.amqpAddresses.isEmpty {
+                throw ValidationError("a drill takes its broker from --uri and --management only")
+            }
+            if !(1...14_400).contains(duration) {
+                throw ValidationError("--duration \(duration): use 1 to 14400 seconds")
+            }
+            if !(0.1...10).contains(measure) { throw ValidationError("--measure \(measure): use 0.1 to 10 seconds") }
+        }
+
+        func run() async throws {
+            var options = DrillOptions()
+            (options.duration, options.measuring) = (.seconds(duration), .seconds(measure))
+            options.seed = seed ?? options.seed
+            let (target, endpoints) = try target()
+            let scratch = ScratchCluster(options: options)
+            let risk = "nodes may be down, and queues warren.drill.* may be left"
+            let end = await Result {
+                try await StopSignals.run(cleaningUpWithin: Self.cleanupPatience, else: risk) { [options] in
+                    try await runAll { drill, progress in
+                        guard let target else { return await scratch.run(drill, progress: progress) }
+                        return await drill.run(on: target, options: options, progress: progress)
+                    }
+                }
+            }
+            for endpoint in endpoints { await endpoint.shutdown() }
+            try conclude(end.get())
+        }
+
+        /// The broker that the options name; nil for the throw-away cluster.
+        private func target() throws -> (DrillTarget?, [RemoteEndpoint]) {
+            guard !uris.isEmpty else { return (nil, []) }
+            var environment = ProcessInfo.processInfo.environment
+            let (user, password) = (environment[Credentials.userVariable], environment[Credentials.passwordVariable])
+            let nodes: [AMQPURI]
+            do {
+                nodes = try uris.map { try AMQPURI($0, user: user ?? "guest", password: password ?? "guest") }
+            } catch {
+                throw Failure("--uri: \(error)", .usage)
+            }
+            if Set(nodes.map(\.virtualHost)).count > 1 { throw Failure("all --uri must name the same vhost", .usage) }
+            if !remote.insecure, let open = nodes.first(where: { $0.tls == nil && !EndpointURL.isLoopback($0.host) }) {
+                throw Failure("--uri: \(open) would show the password to the network; use amqps, or --insecure", .usage)
+            }
+            // The management API has the same users.
+            (environment[Credentials.userVariable], environment[Credentials.passwordVariable]) = (
+                nodes[0].user, nodes[0].password
+            )
+            var plan = RemoteTarget.Plan(nil, environment: environment)
+            (plan.urls, plan.allowsInsecure) = (management, remote.insecure)
+            plan.tls = ClientTLSFiles(
+                authorities: nodes[0].tls?.authorities, certificate: nodes[0].tls?.certificate, key: nodes[0].tls?.key)
+            let endpoints: [RemoteEndpoint]
+            do {
+                endpoints = management.isEmpty ? [] : try RemoteTarget(plan).endpoints
+            } catch {
+                throw Failure("--management: \(error)", .usage)
+            }
+            var target = DrillTarget(nodes: nodes, management: endpoints)
+            if let crashCommand, let restartCommand {
+                target.control = NodeCommands(crashing: crashCommand, restarting: restartCommand)
+            }
+            target.whyNoCrashes = "give --crash-command and --restart-command"
+            return (target, endpoints)
+        }
+
+        /// Runs the drills and prints their reports. After one that did not finish, the broker is in an unknown state, so
+        /// no more are run.
+        private func runAll(
+            _ run: (Drill, @escaping @Sendable (DrillReport) -> Void) async -> DrillReport
+        ) async throws -> [DrillReport] {
+            var reports: [DrillReport] = []
+            let line = ProgressLine()
+            for drill in drills.isEmpty ? Drill.allCases : drills {
+                let report = await run(drill) { report in
+                    guard line.redraws, let check = report.checks.last, check.verdict == nil else { return }
+                    line.show(
+                        "\(drill.rawValue), step \(report.checks.count): \(check.saw.isEmpty ? check.claim : check.saw)"
+                            .visible)
+                }
+                line.end()
+                reports.append(report)
+                if format == .text { Main.standardOutput(Self.text(of: report)) }
+                if !report.problems.isEmpty { break }
+            }
+            if format == .json {
+                Main.standardOutput(try reports.printableJSON())
+            } else if reports.count > 1 {
+                let lines = reports.map { "\(TextWidth.padRight($0.drill.rawValue, 12))  \($0.summary)" }
+                Main.standardOutput(lines.joined(separator: "\n"))
+            }
+            return reports
+        }
+
+        private static func text(of report: DrillReport) -> String {
+            let name = report.drill.rawValue
+            let place = report.broker.isEmpty ? "" : " on \(report.broker.visible)"
+            let lines = ["== \(name)\(place)", report.drill.claim] + report.text(width: width)
+            return (lines + ["", "\(name): \(report.summary) (\(Int(report.seconds.rounded(.up))) s)", ""]).joined(
+                separator: "\n")
+        }
+
+        private func conclude(_ reports: [DrillReport]) throws {
+            let failed = reports.filter { $0.verdict == .fails }.map(\.drill.rawValue)
+            if !failed.isEmpty { throw Failure("a claim fails in: \(failed.joined(separator: ", "))", .no) }
+            if let broken = reports.first(where: { $0.verdict == .unfinished }) {
+                throw Failure("the drill \(broken.drill.rawValue) did not finish", .unavailable)
+            }
+        }
+    }
+}
