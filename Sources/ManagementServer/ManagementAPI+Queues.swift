@@ -23,11 +23,9 @@ extension ManagementAPI {
         return try paging.reply(try await endpoint.queues(wanted))
     }
 
-    /// The whole list at once, by vhost and name: each page would take as long.
+    /// The whole list, by vhost and name.
     func allQueues(vhost: String?) async throws -> [QueueInfo] {
-        var whole = QueuePageRequest(vhost: vhost)
-        whole.pageSize = .max
-        return try await endpoint.queues(whole).items.sorted(byID: \.id)
+        try await endpoint.everyQueue(vhost: vhost).sorted(byID: \.id)
     }
 
     func queue(_ request: APIRequest) async throws -> APIReply {

@@ -84,11 +84,3 @@ public struct Detail: Hashable, Sendable {
     }
 
 }
-
-extension Inspecting {
-    /// The policies of a vhost, or of all vhosts, followed by the operator policies.
-    public func allPolicies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] {
-        guard try await capabilities().hasPolicies else { return [] }
-        return try await policies(vhost: vhost) + operatorPolicies(vhost: vhost)
-    }
-}

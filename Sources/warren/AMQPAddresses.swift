@@ -67,6 +67,26 @@ struct AMQPAddresses: Sendable {
 }
 
 extension AMQPURI {
+    /// Reads the addresses that the user has written in an option or a context, which `place` names for errors. An
+    /// address without a login gets `user` and `password`.
+    static func read(
+        _ texts: [String], from place: String, user: String, password: String, allowsInsecure: Bool
+    ) throws -> [AMQPURI] {
+        let addresses: [AMQPURI]
+        do {
+            addresses = try texts.map { try AMQPURI($0, user: user, password: password) }
+        } catch {
+            throw Failure("\(place): \(error)", .usage)
+        }
+        // Do not send the password unencrypted to another machine.
+        if !allowsInsecure, let open = addresses.first(where: { $0.tls == nil && !EndpointURL.isLoopback($0.host) }) {
+            throw Failure(
+                "\(place): \(open) is not encrypted, which would show the password to the network; use amqps, or "
+                    + "allow it with --insecure", .usage)
+        }
+        return addresses
+    }
+
     /// The address with these files where it names none of its own. An address without TLS stays as it is.
     func using(_ files: ClientTLSFiles) -> AMQPURI {
         guard var own = tls else { return self }

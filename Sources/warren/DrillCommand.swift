@@ -142,16 +142,10 @@ struct DrillCommand: ParsableCommand {
             guard !uris.isEmpty else { return (nil, []) }
             var environment = ProcessInfo.processInfo.environment
             let (user, password) = (environment[Credentials.userVariable], environment[Credentials.passwordVariable])
-            let nodes: [AMQPURI]
-            do {
-                nodes = try uris.map { try AMQPURI($0, user: user ?? "guest", password: password ?? "guest") }
-            } catch {
-                throw Failure("--uri: \(error)", .usage)
-            }
+            let nodes = try AMQPURI.read(
+                uris, from: "--uri", user: user ?? "guest", password: password ?? "guest",
+                allowsInsecure: remote.insecure)
             if Set(nodes.map(\.virtualHost)).count > 1 { throw Failure("all --uri must name the same vhost", .usage) }
-            if !remote.insecure, let open = nodes.first(where: { $0.tls == nil && !EndpointURL.isLoopback($0.host) }) {
-                throw Failure("--uri: \(open) would show the password to the network; use amqps, or --insecure", .usage)
-            }
             // The management API has the same users.
             (environment[Credentials.userVariable], environment[Credentials.passwordVariable]) = (
                 nodes[0].user, nodes[0].password

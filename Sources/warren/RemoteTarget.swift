@@ -123,21 +123,9 @@ struct RemoteTarget {
 
     /// The AMQP addresses that the user has given. An address without a user gets that of the management API.
     private static func namedAddresses(_ plan: Plan, _ credentials: Credentials) throws -> [AMQPURI] {
-        let addresses: [AMQPURI]
-        do {
-            addresses = try plan.amqpURLs.map {
-                try AMQPURI($0, user: credentials.user, password: credentials.password)
-            }
-        } catch {
-            throw Failure("\(plan.amqpName): \(error)", .usage)
-        }
-        // Do not send the password unencrypted to another machine.
-        let open = addresses.first { $0.tls == nil && !EndpointURL.isLoopback($0.host) }
-        if !plan.allowsInsecure, let open {
-            throw Failure(
-                "\(plan.amqpName): \(open) is not encrypted, which would show the password to the network; use amqps, or "
-                    + "allow it with --insecure", .usage)
-        }
-        return addresses.map { $0.using(plan.tls) }
+        try AMQPURI.read(
+            plan.amqpURLs, from: plan.amqpName, user: credentials.user, password: credentials.password,
+            allowsInsecure: plan.allowsInsecure
+        ).map { $0.using(plan.tls) }
     }
 }

@@ -36,9 +36,7 @@ public struct Survey: Sendable {
         survey.queues = try await endpoint.everyQueue(vhost: vhost)
         survey.exchanges = try await endpoint.everyExchange(vhost: vhost)
         survey.bindings = try await endpoint.bindings(.all(vhost: vhost))
-        if survey.broker.hasPolicies {
-            survey.policies = try await endpoint.policies(vhost: vhost) + endpoint.operatorPolicies(vhost: vhost)
-        }
+        survey.policies = try await endpoint.allPolicies(vhost: vhost)
         survey.nodes =
             try await survey.optional("Nodes") { () throws(EndpointError) in try await endpoint.nodes() } ?? []
         let overview = try await endpoint.overview()

@@ -123,9 +123,7 @@ extension Bench {
     /// exchanges would put the drill's messages into the user's queues.
     func shieldFromPolicies() async throws {
         guard !target.management.isEmpty else { return }
-        let all = try await manage { endpoint throws(EndpointError) in
-            try await endpoint.policies(vhost: vhost) + endpoint.operatorPolicies(vhost: vhost)
-        }
+        let all = try await manage { endpoint throws(EndpointError) in try await endpoint.allPolicies(vhost: vhost) }
         state.withLock { $0.operatorPolicies = all?.filter(\.isOperator) ?? [] }
         try checkOperatorPolicies(for: prefix)
         // Only one policy applies to an object. This one changes nothing.

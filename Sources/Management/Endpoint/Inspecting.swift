@@ -80,6 +80,12 @@ extension Inspecting {
         try await everyQueue(vhost: vhost).filter { $0.messages ?? 0 > 0 }
     }
 
+    /// The policies of a vhost, or of all vhosts, followed by the operator policies.
+    public func allPolicies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] {
+        guard try await capabilities().hasPolicies else { return [] }
+        return try await policies(vhost: vhost) + operatorPolicies(vhost: vhost)
+    }
+
     /// Every exchange of a vhost, or of all that the user may see.
     public func everyExchange(vhost: String?) async throws(EndpointError) -> [ExchangeInfo] {
         try await everyPage(in: vhost, exchanges)
