@@ -34,7 +34,7 @@ struct DrillCommand: ParsableCommand {
                 --management the broker's policies apply to these queues, so use a vhost without policies. A drill \
                 deletes its queues and restarts the nodes that it has crashed, also after ctrl-c.
 
-                Exit codes: 0 no claim fails, 1 a claim fails, 69 a drill could not finish, 128 + its number after a signal.
+                Exit codes: 0 no claim fails, 1 a claim fails, 69 a drill could not finish, 130 ctrl-c.
                 """)
 
         @Argument(
@@ -67,7 +67,7 @@ struct DrillCommand: ParsableCommand {
 
         @Option(
             help: ArgumentHelp(
-                "Likewise a command that starts the node again, and returns. Several may run at once.",
+                "A shell command that starts the node again, and exits. Several may run at once.",
                 valueName: "command"))
         var restartCommand: String?
 

@@ -9,7 +9,7 @@ import Synchronization
     import Darwin
 #endif
 
-/// SIGTERM and SIGINT as something to wait for, so that a stop is clean.
+/// Signals, by default SIGTERM and SIGINT, as something to wait for, so that a stop is clean.
 final class StopSignals: @unchecked Sendable {
     private let sources: [any DispatchSourceSignal]
     private let stream: AsyncStream<Int32>

@@ -1,6 +1,6 @@
 import Management
 
-/// What publishers and consumers lose.
+/// The rules about publishers and consumers.
 extension Auditor {
     /// The broker does not say which exchanges a channel publishes to, so these findings lower only the broker's grade.
     var publishers: [Finding] {

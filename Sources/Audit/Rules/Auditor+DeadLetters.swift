@@ -10,7 +10,7 @@ struct DeadLetterRoute {
     func queueIDs(in vhost: String) -> [QueueID] { (queues ?? []).map { QueueID(vhost: vhost, name: $0) } }
 }
 
-/// What is lost behind a dead-letter exchange (RabbitMQ, "Dead Letter Exchanges").
+/// The rules about dead-letter exchanges (RabbitMQ, "Dead Letter Exchanges").
 extension Auditor {
     /// The longest cycle of dead-letter queues that is found.
     private static let longestCycle = 8

@@ -1,6 +1,6 @@
 import Management
 
-/// What is lost before it reaches a queue.
+/// The rules about exchanges.
 extension Auditor {
     var exchanges: [Finding] {
         // A broken dead-letter exchange or alternate exchange is reported where it is used.

@@ -1,6 +1,6 @@
 import Management
 
-/// What a queue loses by its own settings.
+/// The rules about a queue's own settings.
 extension Auditor {
     /// Losses by a restart, and by the deletion of the queue.
     func lifetime(of queue: QueueFacts) -> [Finding] {

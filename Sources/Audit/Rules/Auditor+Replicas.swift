@@ -1,6 +1,6 @@
 import Management
 
-/// What is lost with a node.
+/// The rules about the failure of a node.
 extension Auditor {
     /// So many members survive the loss of one.
     private static let safeMembers = 3
@@ -101,7 +101,7 @@ extension Auditor {
         ]
     }
 
-    /// One node leads so many quorum queues, and no other node leads any.
+    /// A finding if there are at least three quorum queues, and one node leads all of them.
     var leaders: [Finding] {
         let replicated = queues.filter { $0.kind == .quorum && $0.info.online?.count ?? 0 >= Self.safeMembers }
         guard replicated.count >= Self.safeMembers, let node = replicated[0].info.leader,

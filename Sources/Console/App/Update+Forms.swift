@@ -2,7 +2,8 @@ import Management
 import Terminal
 
 extension ConsoleState {
-    /// Opens a form. If the broker refused this form while the user was elsewhere, the form gets its typed text back.
+    /// Opens a form. If the broker refused the form's last change after the user had closed it, the fields show that
+    /// change again, with the broker's reason.
     mutating func open(_ form: Form) -> [Effect] {
         var form = form
         if let sent = sentForm, let reason = sent.form.refusal, form.sends(sent.mutation, with: sent.form.fields) {

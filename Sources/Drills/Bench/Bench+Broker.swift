@@ -104,8 +104,8 @@ extension Bench {
         return exchange
     }
 
-    /// Sets a policy for the queues and exchanges whose names begin with a text. It ranks above the broker's own policies,
-    /// and a longer text above a shorter one.
+    /// Sets a policy for the queues and exchanges whose names begin with `start`. It outranks the broker's own policies,
+    /// and the drill's policies with a shorter `start`.
     func setPolicy(_ definition: [String: JSONValue], for start: String) async throws {
         let policy = PolicyInfo(
             vhost: vhost, name: start + "*", pattern: "^" + start.replacing(".", with: "\\."),
@@ -132,7 +132,7 @@ extension Bench {
         }
     }
 
-    /// No policy overrides an operator policy.
+    /// Throws if an operator policy applies to a queue: no policy of the drill could override it.
     private func checkOperatorPolicies(for queue: String) throws {
         let all = state.withLock { $0.operatorPolicies }
         guard let limiting = all.first(where: { (try? PolicyPattern($0.pattern))?.matches(queue) != false }) else {
@@ -242,7 +242,7 @@ extension Bench {
 
     // MARK: Crashes
 
-    /// What a crash is here: a verb, followed by the node.
+    /// The verb for a crash in a report; the name of the node follows it.
     var crashed: String { target.control?.cutsPower == true ? "cut the power of" : "crashed" }
 
     /// The nodes that are up.

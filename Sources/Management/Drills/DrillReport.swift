@@ -8,7 +8,7 @@ public struct DrillReport: Hashable, Sendable, Codable {
         case measured
         /// The broker did what the claim says.
         case holds
-        /// It did not, and its documentation says so.
+        /// The claim is false, and the broker's documentation says so.
         case failsAsDocumented = "fails as documented"
         /// The experiment was stopped, or broke off for a reason that says nothing about the claim.
         case unfinished
@@ -25,7 +25,7 @@ public struct DrillReport: Hashable, Sendable, Codable {
     public struct Check: Hashable, Sendable, Codable {
         /// What it tests.
         public var claim: String
-        /// What it did, or without a verdict what it sets out to do; empty if it was skipped.
+        /// The steps of the experiment; empty if it was skipped. Without a verdict, not all of them were done.
         public var did: String
         /// Whether the drill's claim stays untested without it.
         public var isMain: Bool
