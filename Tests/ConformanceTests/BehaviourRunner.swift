@@ -7,11 +7,15 @@ actor BehaviourRunner {
     /// Longer than the script's own timeout, which has the better error message.
     private static let answerDeadline = Duration.seconds(90)
 
+    /// Which broker it is, for messages.
+    private let product: String
+    /// Kept so that it runs on.
     private let broker: TestBroker
     private var idle: [ChildProcess] = []
     private var waiting: [CheckedContinuation<ChildProcess, Never>] = []
 
-    init(_ broker: TestBroker) throws {
+    init(_ product: String, _ broker: TestBroker) throws {
+        self.product = product
         self.broker = broker
         var command = [Repository.python, Behaviour.runner, "--uri", broker.uri, "--worker"]
         if let management = broker.managementURL { command += ["--management", management] }
@@ -26,7 +30,7 @@ actor BehaviourRunner {
         let line = try await worker.ask(behaviour.name, within: Self.answerDeadline)
         let answer = try JSONDecoder().decode(Answer.self, from: Data(line.utf8))
         if let failure = answer.failure {
-            throw NotObserved(name: behaviour.name, broker: broker.uri, failure: failure)
+            throw NotObserved(name: behaviour.name, broker: product, failure: failure)
         }
         return line
     }

@@ -12,7 +12,7 @@ enum Brokers {
     }
     private static let startingRunners = Task {
         let (rabbitMQ, warren) = try await starting.value
-        return (try BehaviourRunner(rabbitMQ), try BehaviourRunner(warren))
+        return (try BehaviourRunner("RabbitMQ", rabbitMQ), try BehaviourRunner("Warren", warren))
     }
 
     static func started() async throws -> (rabbitMQ: TestBroker, warren: TestBroker) {

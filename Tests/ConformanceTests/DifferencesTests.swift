@@ -56,7 +56,9 @@ actor ReleaseBrokers {
     func runner(_ release: RabbitMQRelease) async throws -> BehaviourRunner {
         for release in RabbitMQRelease.available where starting[release] == nil {
             starting[release] = Task {
-                try BehaviourRunner(try await TestBroker.rabbitMQ(release, plugins: ["rabbitmq_prometheus"]))
+                try BehaviourRunner(
+                    "RabbitMQ \(release.rawValue)",
+                    try await TestBroker.rabbitMQ(release, plugins: ["rabbitmq_prometheus"]))
             }
         }
         // Every available release was started above.

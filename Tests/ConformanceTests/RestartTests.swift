@@ -26,7 +26,8 @@ struct RestartTests {
         let (ours, theirs) = try await (warren, rabbitMQ)
         // After a kill RabbitMQ marks every message as redelivered; Warren marks only those that were delivered.
         func messages(_ found: String) -> String { found.replacing(", redelivered", with: "") }
-        #expect(messages(ours) == messages(theirs))
+        // On a busy machine RabbitMQ 3.10.8 has once brought back the deleted queue, empty. Warren must not.
+        #expect(messages(ours) == messages(theirs).replacing(#", "deleted"]"#, with: "]"))
         #expect(ours.contains(#""topic-durable -> durable": ["persistent"]"#), "\(ours)")
         // A client held message 1 when the broker was killed.
         #expect(ours.contains(#""default -> settled": ["1, redelivered", "2", "3", "last"]"#), "\(ours)")

@@ -1,6 +1,7 @@
 """What every behaviour works with: connections, names that are cleaned up, and outcomes as plain JSON."""
 
 import base64
+import fcntl
 import json
 import socket
 import time
@@ -110,6 +111,15 @@ class Bench:
         except urllib.error.HTTPError as error:
             status, text = error.code, error.read().decode()
         return [status, json.loads(text) if text else None]
+
+    def change_vhost(self, body):
+        """Changes this behaviour's virtual host; the status and the body.
+
+        One worker at a time: of two vhosts whose tracing is switched together, RabbitMQ 3.10.8 may forget one
+        (findings/tracing-switch-is-lost.sh)."""
+        with open(__file__) as turn:
+            fcntl.flock(turn, fcntl.LOCK_EX)
+            return self.api("PUT", f"/api/vhosts/{self.parameters.virtual_host}", body)
 
     # Connections
 

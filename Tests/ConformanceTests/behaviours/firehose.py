@@ -7,8 +7,9 @@ from bench import Deliveries, behaviour, behaviour_in_own_vhost, counts, refusal
 TRACE = "amq.rabbitmq.trace"
 
 
-def switch(bench, is_on):
-    return bench.api("PUT", f"/api/vhosts/{bench.parameters.virtual_host}", {"tracing": is_on})[0]
+def switch_on(bench):
+    answer = bench.change_vhost({"tracing": True})
+    assert answer[0] == 204, answer
 
 
 def tapped(bench, key="#"):
@@ -40,7 +41,7 @@ def exchange(bench):
 @behaviour_in_own_vhost
 def publish_and_deliver(bench):
     """a publish, a get and a delivery are copied with their properties; the copies themselves are not"""
-    switch(bench, True)
+    switch_on(bench)
     tap, channel = tapped(bench), bench.channel()
     properties = pika.BasicProperties(
         content_type="text/plain", delivery_mode=2, priority=3, headers={"CC": ["q"], "n": 1}, timestamp=1_700_000_000,
@@ -57,7 +58,7 @@ def publish_and_deliver(bench):
 @behaviour_in_own_vhost
 def unroutable_and_large(bench):
     """a message that no queue takes is copied too, also a large one"""
-    switch(bench, True)
+    switch_on(bench)
     tap, channel = tapped(bench, "publish.amq.direct"), bench.channel()
     channel.basic_publish("", "q", b"another exchange")
     channel.basic_publish("amq.direct", "none", b"small")

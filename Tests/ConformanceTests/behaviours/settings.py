@@ -78,8 +78,8 @@ def vhost(bench):
 
     outcome = [shown()]
     for body in [{"description": "orders", "tags": "a,b"}, {"description": "orders", "tags": "a", "tracing": True}, {}]:
-        outcome += [bench.api("PUT", path, body), shown()]
-    return outcome + [bench.api("PUT", path, {"tracing": False}), shown()]
+        outcome += [bench.change_vhost(body), shown()]
+    return outcome + [bench.change_vhost({"tracing": False}), shown()]
 
 
 def exported(bench):
