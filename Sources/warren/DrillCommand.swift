@@ -37,9 +37,9 @@ struct DrillCommand: ParsableCommand {
                 Exit codes: 0 no claim fails, 1 a claim fails, 69 a drill could not finish, 130 ctrl-c.
                 """)
 
-        @Argument(
-            help: ArgumentHelp("The drills; 'warren drill list' names them.", valueName: "name"), transform: Self.drill)
-        var drills: [Drill] = []
+        /// Checked only in `run`: the value of an unknown option would be reported as an unknown drill.
+        @Argument(help: ArgumentHelp("The drills; 'warren drill list' names them.", valueName: "name"))
+        var names: [String] = []
 
         @Option(
             name: .customLong("uri"),
@@ -92,7 +92,8 @@ struct DrillCommand: ParsableCommand {
 
         private static func drill(_ name: String) throws -> Drill {
             guard let drill = Drill(rawValue: name) else {
-                throw ValidationError("use \(Drill.allCases.map(\.rawValue).joined(separator: ", "))")
+                let known = Drill.allCases.map(\.rawValue).joined(separator: ", ")
+                throw Failure("there is no drill '\(name)': use \(known)", .usage)
             }
             return drill
         }
@@ -112,6 +113,9 @@ struct DrillCommand: ParsableCommand {
             if remote.namesBroker || !remote.amqpAddresses.isEmpty {
                 throw ValidationError("a drill takes its broker from --uri and --management only")
             }
+            if (remote.cacertfile ?? remote.certfile ?? remote.keyfile) != nil || !remote.metricsAddresses.isEmpty {
+                throw ValidationError("a drill reads no metrics, and takes the files for TLS from its --uri")
+            }
             if !(1...14_400).contains(duration) {
                 throw ValidationError("--duration \(duration): use 1 to 14400 seconds")
             }
@@ -119,6 +123,7 @@ struct DrillCommand: ParsableCommand {
         }
 
         func run() async throws {
+            let drills = names.isEmpty ? Drill.allCases : try names.map(Self.drill)
             var options = DrillOptions()
             (options.duration, options.measuring) = (.seconds(duration), .seconds(measure))
             options.seed = seed ?? options.seed
@@ -127,7 +132,7 @@ struct DrillCommand: ParsableCommand {
             let risk = "nodes may be down, and queues warren.drill.* may be left"
             let end = await Result {
                 try await StopSignals.run(cleaningUpWithin: Self.cleanupPatience, else: risk) { [options] in
-                    try await runAll { drill, progress in
+                    try await runAll(drills) { drill, progress in
                         guard let target else { return await scratch.run(drill, progress: progress) }
                         return await drill.run(on: target, options: options, progress: progress)
                     }
@@ -171,11 +176,11 @@ struct DrillCommand: ParsableCommand {
         /// Runs the drills and prints their reports. After one that did not finish, the broker is in an unknown state, so
         /// no more are run.
         private func runAll(
-            _ run: (Drill, @escaping @Sendable (DrillReport) -> Void) async -> DrillReport
+            _ drills: [Drill], _ run: (Drill, @escaping @Sendable (DrillReport) -> Void) async -> DrillReport
         ) async throws -> [DrillReport] {
             var reports: [DrillReport] = []
             let line = ProgressLine()
-            for drill in drills.isEmpty ? Drill.allCases : drills {
+            for drill in drills {
                 let report = await run(drill) { report in
                     guard line.redraws, let check = report.checks.last, check.verdict == nil else { return }
                     line.show(

@@ -18,6 +18,7 @@ enum Main {
         let parsed: any ParsableCommand
         do {
             parsed = try WarrenCommand.parseAsRoot()
+            try refuseForeignOptions(of: type(of: parsed))
         } catch {
             end(with: error)
         }
@@ -36,6 +37,31 @@ enum Main {
         // `dispatchMain` would let every signal through to this thread: the signals would end here, or in handlers of
         // curses, and never reach the screen. So with a screen this thread only waits, with signals blocked.
         if opensScreen { ended.wait() } else { waitInDispatch(ended) }
+    }
+
+    /// The parser gives the console's options to `WarrenCommand` wherever they stand, and a subcommand that lacks them
+    /// would run as if they were not there. So the subcommand parses the arguments once more, by itself.
+    private static func refuseForeignOptions(of command: any ParsableCommand.Type) throws {
+        guard let names = names(of: command, below: WarrenCommand.self), !names.isEmpty else { return }
+        var arguments = Array(CommandLine.arguments.dropFirst())
+        for name in names { if let place = arguments.firstIndex(of: name) { arguments.remove(at: place) } }
+        do {
+            _ = try command.parseAsRoot(arguments)
+        } catch {
+            let title = (["warren"] + names).joined(separator: " ")
+            throw Failure("\(command.message(for: error))\nSee '\(title) --help'.", .usage)
+        }
+    }
+
+    /// The words that lead to a subcommand; nil for the parser's own commands.
+    private static func names(of command: any ParsableCommand.Type, below parent: any ParsableCommand.Type) -> [String]?
+    {
+        if parent == command { return [] }
+        for child in parent.configuration.subcommands {
+            guard let rest = names(of: command, below: child) else { continue }
+            return [child.configuration.commandName ?? "\(child)".lowercased()] + rest
+        }
+        return nil
     }
 
     /// The console reads a long list every few seconds and frees the last one. By default the allocator keeps an arena

@@ -31,6 +31,19 @@ struct CommandLineTests {
         #expect(outcome.status == 2 && outcome.errors.contains("--uri"))
     }
 
+    @Test(
+        "a subcommand refuses an option of the console that it would ignore, wherever that stands",
+        arguments: [
+            (["drill", "run", "acks", "--sync", "os"], "--sync"),
+            (["--read-only", "definitions", "import", "none.json", "--connect", "http://127.0.0.1:1"], "--read-only"),
+            (["serve", "--ephemeral", "--connect", "http://127.0.0.1:1"], "--connect"),
+            (["audit", "--list-rules", "--nodes=3"], "--nodes"),
+        ])
+    func foreignOption(arguments: [String], option: String) throws {
+        let outcome = try Command.run([Repository.warren] + arguments)
+        #expect(outcome.status == 2 && outcome.errors.contains("Unknown option '\(option)'"), "\(outcome.errors)")
+    }
+
     @Test("the console starts although its log cannot be written, and says so")
     func noLog() throws {
         let outcome = try Command.run(
