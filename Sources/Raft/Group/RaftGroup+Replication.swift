@@ -150,6 +150,9 @@ extension RaftGroup {
             case .snapshot: true
             }
         guard !isStale else { return }
+        // The peer lacks what it has acknowledged: its disk did not keep that. Raft excludes this, but a peer that is
+        // asked for it again and again would never catch up. If the refusal is only late, a lower `match` does no harm.
+        if refusal.previousIndex <= progress[peer].match { progress[peer].match = 0 }
         let hint = log.lastPosition(through: refusal.hint.index, termAtMost: refusal.hint.term)
         let next = min(hint.index + 1, refusal.previousIndex)
         progress[peer].probe(from: max(next, progress[peer].match + 1), isBare: false)

@@ -34,6 +34,23 @@ struct RejoiningTests {
         #expect(cluster.run { client.confirmedUpTo == UInt64(numbers.count) })
     }
 
+    @Test("a member that has lost entries which it had acknowledged, as with `--sync os` and no power, gets them again")
+    func lostItsEnd() throws {
+        let cluster = try cluster()
+        let number = cluster.leader == 2 ? 3 : 2
+        let earlier = CrashingDisk()
+        earlier.restore(cluster.members[number - 1].disk, torn: 0)
+        #expect(cluster.ask(try cluster.client(1), QueueDeclare(queue: "later", durable: true)) == "queue.declare-ok")
+        try publish(cluster, 21...30, to: "q", through: 1)
+        cluster.run(100)
+        cluster.crash(number)
+        cluster.members[number - 1].disk = earlier
+        try cluster.start(number)
+        #expect(cluster.run { (try? cluster.node(number).isServing) == true })
+        #expect(try cluster.queues(number)["later"] != nil)
+        #expect(cluster.run { cluster.members[number - 1].member("q")?.machine.readyCount == 30 })
+    }
+
     /// Crashes the node and damages a byte in its first segment.
     private func damage(_ cluster: TestCluster, _ number: Int) throws {
         cluster.crash(number)
