@@ -73,6 +73,8 @@ final class NodeDriver: NodeLoop, @unchecked Sendable {
         node.wake = { [unowned self] in scheduleTick() }
         node.onStorageFailure = { [storageFailure] error in storageFailure.withLockedValue { $0.fail(error) } }
         self.node = node
+        // The start may have journaled something.
+        scheduleTick()
         return summary
     }
 

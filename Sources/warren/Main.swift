@@ -43,14 +43,23 @@ enum Main {
     /// would run as if they were not there. So the subcommand parses the arguments once more, by itself.
     private static func refuseForeignOptions(of command: any ParsableCommand.Type) throws {
         guard let names = names(of: command, below: WarrenCommand.self), !names.isEmpty else { return }
-        var arguments = Array(CommandLine.arguments.dropFirst())
-        for name in names { if let place = arguments.firstIndex(of: name) { arguments.remove(at: place) } }
-        do {
-            _ = try command.parseAsRoot(arguments)
-        } catch {
-            let title = (["warren"] + names).joined(separator: " ")
-            throw Failure("\(command.message(for: error))\nSee '\(title) --help'.", .usage)
+        // A name may also be the value of an option, so each of its places is tried.
+        var readings = [Array(CommandLine.arguments.dropFirst())]
+        for name in names {
+            readings = readings.flatMap { words in
+                words.indices.filter { words[$0] == name }.map { Array(words[..<$0] + words[($0 + 1)...]) }
+            }
         }
+        var refusal = ""
+        for arguments in readings {
+            do {
+                _ = try command.parseAsRoot(arguments)
+                return
+            } catch {
+                refusal = command.message(for: error)
+            }
+        }
+        throw Failure("\(refusal)\nSee 'warren \(names.joined(separator: " ")) --help'.", .usage)
     }
 
     /// The words that lead to a subcommand; nil for the parser's own commands.

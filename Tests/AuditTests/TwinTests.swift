@@ -34,7 +34,7 @@ struct TwinTests {
     @Test("on three nodes of RabbitMQ", .enabled(if: !releases.isEmpty), arguments: releases)
     func rabbitMQ(_ release: RabbitMQRelease) async throws {
         let cluster = try await TestBroker.rabbitMQ(release, nodes: 3)
-        defer { cluster.kill() }
+        defer { cluster.stop() }
         let url = try EndpointURL(try #require(cluster.managementURL))
         let endpoint = try RemoteEndpoint(url, credentials: Credentials(for: url, environment: [:]))
         // A node opens its ports before it has finished starting.

@@ -9,7 +9,9 @@ struct OldDataTests {
 
     @Test(
         "is there with everything in it: exchanges, bindings, policies, queues of all types and their messages",
-        arguments: ["2026-12-19", "2026-12-21", "2026-12-26"].flatMap { ["\($0)-alone", "\($0)-cluster-of-3"] })
+        arguments: ["2026-12-19", "2026-12-21", "2026-12-26", "format-4"].flatMap {
+            ["\($0)-alone", "\($0)-cluster-of-3"]
+        })
     func isRead(name: String) throws {
         let nodes = name.hasSuffix("-alone") ? "1" : "3"
         let outcome = try Command.run([

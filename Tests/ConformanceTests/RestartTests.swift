@@ -12,7 +12,7 @@ struct RestartTests {
         let folder = try TemporaryFolder()
         let broker = try await start(folder.path)
         _ = try Command.output([Repository.python, Self.script, "fill", broker.uri])
-        broker.kill()
+        try broker.kill()
         let again = try await start(folder.path)
         return try Command.output([Repository.python, Self.script, "look", again.uri])
     }
@@ -24,13 +24,10 @@ struct RestartTests {
             try await TestBroker.rabbitMQ(data: folder)
         }
         let (ours, theirs) = try await (warren, rabbitMQ)
-        // After a kill RabbitMQ marks every message as redelivered; Warren marks only those that were delivered.
-        func messages(_ found: String) -> String { found.replacing(", redelivered", with: "") }
         // On a busy machine RabbitMQ 3.10.8 has once brought back the deleted queue, empty. Warren must not.
-        #expect(messages(ours) == messages(theirs).replacing(#", "deleted"]"#, with: "]"))
-        #expect(ours.contains(#""topic-durable -> durable": ["persistent"]"#), "\(ours)")
-        // A client held message 1 when the broker was killed.
-        #expect(ours.contains(#""default -> settled": ["1, redelivered", "2", "3", "last"]"#), "\(ours)")
-        #expect(theirs.contains(#""default -> settled": ["1, redelivered""#), "\(theirs)")
+        #expect(ours == theirs.replacing(#", "deleted"]"#, with: "]"))
+        // After a kill every message is marked, although a client held only message 1.
+        #expect(ours.contains(#""topic-durable -> durable": ["persistent, redelivered"]"#), "\(ours)")
+        #expect(ours.contains(#""default -> settled": ["1, redelivered", "2, redelivered", "#), "\(ours)")
     }
 }

@@ -11,8 +11,8 @@ A round hurts the leader, waits until all of them go on, brings the node back an
 
 An outage is the longest time between two confirms, or two deliveries, from the last one before the fault to the moment
 when all goes on. At the end everything that was confirmed must have been received, and nothing else than what was
-published; a message that came twice without being marked as redelivered is counted. Exits with 1 when something is
-missing or invented. All connections share one thread, which waits for nothing but its sockets.
+published, and a message that came again must have been marked as redelivered. Exits with 1 when one of these does not
+hold. All connections share one thread, which waits for nothing but its sockets.
 """
 import argparse, os, shutil, statistics, sys, tempfile, threading, time
 
@@ -299,6 +299,8 @@ def check(world, problems):
     invented = [number for number in world.received if not 0 <= number < world.next]
     if invented:
         problems.append(f"never published: {invented[:10]}")
+    if world.unmarked:
+        problems.append(f"delivered again without being marked: {world.unmarked[:10]}")
 
 
 def main():

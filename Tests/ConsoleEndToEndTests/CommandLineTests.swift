@@ -20,7 +20,7 @@ struct CommandLineTests {
         #expect(exchanges.status == 0 && exchanges.output.contains("amq.topic") && !exchanges.output.contains("orders"))
         let refused = try snapshot("queues", password: "wrong")
         #expect(refused.status == 77 && refused.output.isEmpty, "\(refused.errors)")
-        broker.kill()
+        broker.stop()
         let unreachable = try snapshot("queues")
         #expect(unreachable.status == 69 && unreachable.output.isEmpty, "\(unreachable.errors)")
     }
@@ -42,6 +42,12 @@ struct CommandLineTests {
     func foreignOption(arguments: [String], option: String) throws {
         let outcome = try Command.run([Repository.warren] + arguments)
         #expect(outcome.status == 2 && outcome.errors.contains("Unknown option '\(option)'"), "\(outcome.errors)")
+    }
+
+    @Test("the value of an option may be the name of the subcommand")
+    func valueLikeSubcommand() throws {
+        let outcome = try Command.run([Repository.warren, "--context", "audit", "--insecure", "audit", "--list-rules"])
+        #expect(outcome.status == 0, "\(outcome.errors)")
     }
 
     @Test("the console starts although its log cannot be written, and says so")

@@ -19,7 +19,7 @@ struct PluginPanelsTests {
             .write(toFile: folder.path + "/advanced.config", atomically: true, encoding: .utf8)
         let broker = try await TestBroker.rabbitMQ(
             release, plugins: ["rabbitmq_shovel_management", "rabbitmq_federation_management"], data: folder.path)
-        defer { withExtendedLifetime(folder) { broker.kill() } }
+        defer { withExtendedLifetime(folder) { broker.stop() } }
         let api = API(url: try #require(broker.managementURL))
         let uri = broker.uri
         let desk = try Desk(api.url, mover: ShovelMover(endpoints: []))

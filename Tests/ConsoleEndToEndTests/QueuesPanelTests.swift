@@ -36,7 +36,7 @@ struct QueuesPanelTests {
         try await terminal.wait(for: "survivor", ready: 0, unacked: 0)
         try await terminal.wait(forText: "LIVE")
 
-        broker.kill()
+        broker.stop()
         // The console needs two refreshes of 5 s to notice.
         try await terminal.wait(for: "stale figures") { screen in
             screen[0].contains("STALE") || screen[0].contains("UNREACHABLE")

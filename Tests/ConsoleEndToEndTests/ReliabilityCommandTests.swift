@@ -16,7 +16,7 @@ struct ReliabilityCommandTests {
         arguments: RabbitMQRelease.available(.v4_3))
     func rabbitMQ(_ release: RabbitMQRelease) async throws {
         let broker = try await TestBroker.rabbitMQ(release)
-        defer { broker.kill() }
+        defer { broker.stop() }
         let url = try #require(broker.managementURL)
         let (status, reports) = try drill([
             "transactions", "acks", "mirrored", "--uri", broker.uri, "--management", url,
@@ -35,7 +35,7 @@ struct ReliabilityCommandTests {
     @Test("a crash calls the user's commands with the node's name, and a command that fails ends the drill")
     func commands() async throws {
         let cluster = try await TestBroker.warren(["--nodes", "3", "--faults"])
-        defer { cluster.kill() }
+        defer { cluster.stop() }
         let url = try #require(cluster.managementURL)
         func command(_ fault: String) -> String {
             #"inject() { curl -fsu guest:guest -d "{\"node\": \"$1\", \"fault\": \"\#(fault)\"}" \#(url)/api/warren/faults; }; inject"#

@@ -65,7 +65,7 @@ struct TailTests {
         }
         await connection.close()
         await desk.close()
-        broker.kill()
+        broker.stop()
     }
 
     private func tail(_ desk: Desk, _ publisher: Publisher) async throws {

@@ -90,7 +90,10 @@ struct SimulationTests {
     @Test(
         "what the world does wrong on purpose is noticed as what a client would see of it",
         arguments: [
-            (WorldFault.losesSyncedBatch, ["lost", "skipped", "comes back", "was returned", "no queue 'stable"]),
+            (
+                WorldFault.losesSyncedBatch,
+                ["lost", "skipped", "comes back", "is back", "was returned", "no queue 'stable"]
+            ),
             (WorldFault.wideTopicBinding, ["from stable-durable, where it cannot have gone"]),
             (WorldFault.uncheckedArguments, ["does not start after its crash"]),
             (WorldFault.forgottenLimit, ["in stable-dropping, which keeps \(Topology.lengthMax)"]),

@@ -65,10 +65,15 @@ public final class ChildProcess: @unchecked Sendable {
         try await onQueue { try self.readLine(deadline) }
     }
 
+    /// Writes a line.
+    public func send(_ line: String) throws {
+        try input.fileHandleForWriting.write(contentsOf: Data((line + "\n").utf8))
+    }
+
     /// Writes a line and waits for the answer.
     public func ask(_ question: String, within deadline: Duration) async throws -> String {
         try await onQueue {
-            try self.input.fileHandleForWriting.write(contentsOf: Data((question + "\n").utf8))
+            try self.send(question)
             return try self.readLine(deadline)
         }
     }

@@ -7,12 +7,15 @@ public final class TestBroker: Sendable {
     /// Ports of its Prometheus listeners on 127.0.0.1; none without the plugin `rabbitmq_prometheus`.
     public let prometheusPorts: [Int]
     private let process: ChildProcess
+    /// Whether the process is a `guard.py`.
+    private let isGuarded: Bool
 
     /// How long a broker may take to accept connections. A RabbitMQ on a busy machine has taken over 90 seconds.
     private static let startDeadline = Duration.seconds(400)
 
-    private init(_ process: ChildProcess) async throws {
+    private init(_ process: ChildProcess, isGuarded: Bool = false) async throws {
         self.process = process
+        self.isGuarded = isGuarded
         let line = try await process.line(within: Self.startDeadline)
         let ready = ReadyLine(line)
         guard !ready.amqpPorts.isEmpty else {
@@ -43,7 +46,7 @@ public final class TestBroker: Sendable {
     public static func warren(_ options: [String] = [], data: String? = nil) async throws -> TestBroker {
         let place = data.map { ["--data", $0] } ?? ["--ephemeral"]
         let command = [Repository.warren, "serve", "--amqp-port", "0", "--http-port", "0"] + place + options
-        return try await TestBroker(.guarded(command))
+        return try await TestBroker(.guarded(command), isGuarded: true)
     }
 
     /// Port of its first AMQP listener on 127.0.0.1.
@@ -67,6 +70,12 @@ public final class TestBroker: Sendable {
         guard answer == "killed \(number)" else { throw ChildEnded(command: "kill \(number)", said: answer) }
     }
 
-    /// Kills the broker.
-    public func kill() { process.stop() }
+    /// Ends the broker: a Warren in order, a RabbitMQ by SIGKILL.
+    public func stop() { process.stop() }
+
+    /// Ends the broker by SIGKILL.
+    public func kill() throws {
+        if isGuarded { try process.send("kill") }
+        process.stop()
+    }
 }

@@ -74,6 +74,7 @@ final class ClassicFetch {
             case .requeue, .rejectRequeue:
                 queue.counters.get &+= 1
                 node.counters.get &+= 1
+                node.noteDelivered(entry, of: queue)
                 taken.append(entry)
                 // A mirror that joins before the message is put back lacks it, and must know that.
                 queue.pendingGets += 1

@@ -33,9 +33,11 @@ extension Node {
         noteWork()
     }
 
+    /// Requests wait until the node's metadata has caught up with the cluster, and until it may deliver.
+    var takesRequests: Bool { isServing && store.isStartDurable }
+
     func carryOutRequests() {
-        // Requests wait until the node's metadata has caught up with the cluster.
-        guard isServing else { return }
+        guard takesRequests else { return }
         applyProposals()
         var budget = Limits.sliceEntries
         for _ in 0..<Limits.requestsPerTick {

@@ -278,6 +278,7 @@ public final class Node {
         }
         // The clients' last acknowledgements may not have gone to their quorum queues yet.
         advanceGroups()
+        store.journalStop()
         // Hands the last records to the storage; if a batch is being written, they follow it.
         store.flush()
         // Other nodes must get the last acknowledgements too, for their queues and their mirrors.
@@ -309,7 +310,7 @@ public final class Node {
         isTicking = false
         noteActivity()
         return TickOutcome(
-            hasMore: (!requests.isEmpty && isServing) || !tasks.isEmpty || !scheduled.isEmpty || !dirty.isEmpty
+            hasMore: (!requests.isEmpty && takesRequests) || !tasks.isEmpty || !scheduled.isEmpty || !dirty.isEmpty
                 || !overLength.isEmpty || hasMoreToCool || quorum.isBusy || rollForward.isDue
                 || cluster?.mirrors.isBusy == true || queueCensus.isRunning,
             nextDeadline: earliestDeadline)

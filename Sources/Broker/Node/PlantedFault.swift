@@ -23,5 +23,7 @@
         case forgetArrivedDeadLetters
         /// A quorum queue requeues deliveries kept for a transaction when the transaction's node is down.
         case forgetPreparations
+        /// A classic queue delivers as new what it may have delivered before a crash, or under another leader.
+        case forgetMarks
     }
 #endif

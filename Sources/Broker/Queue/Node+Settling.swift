@@ -35,15 +35,12 @@ extension Node {
         store.end(entry, of: queue)
     }
 
-    /// Notes that a message was delivered, so that it is marked as redelivered after a crash or a failover.
+    /// Notes that a message was delivered, for the record of an orderly stop and for the mirrors.
     @inline(__always)
     func noteDelivered(_ entry: QueueEntry, of queue: Queue) {
         guard let classic = queue.stored else { return }
         if let leader = classic.mirrorLeader { leader.delivered(upTo: entry.arrival) }
-        // A message of low priority may be delivered long after later ones. The journal may have dropped their mark.
-        guard entry.survives, entry.arrival > classic.deliveredUpTo || classic.maxPriority > 0 else { return }
         classic.deliveredUpTo = max(classic.deliveredUpTo, entry.arrival)
-        store.noteDeliveries(of: classic)
     }
 
     /// Settles a delivery: the message is requeued, dead-lettered or removed.

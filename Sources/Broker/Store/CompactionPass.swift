@@ -154,7 +154,7 @@ final class CompactionPass {
         guard let publish = PublishRecord(record) else { return (0, 0) }
         var names: [(name: MessageName, holder: Holder, wallExpiry: UInt64)] = []
         for index in 0..<publish.nameCount {
-            let name = publish.name(index).name
+            let name = publish.name(index)
             if let holder = holder(of: name, record.location, in: node), hasBody(of: publish, name, holder, in: node) {
                 names.append((name, holder, publish.expiry(index)))
             }
@@ -162,9 +162,7 @@ final class CompactionPass {
         guard !names.isEmpty else { return (0, publish.nameCount) }
         let location = node.store.journal(
             copyOf: publish, as: record.kind == RecordKind.transient.rawValue ? .transient : .publish,
-            for: names.map {
-                (name: $0.name, isDelivered: isDelivered($0.name, $0.holder), wallExpiry: $0.wallExpiry)
-            })
+            for: names.map { ($0.name, $0.wallExpiry) })
         let bodyBytes = publish.shape.bodyBytes
         for (name, holder, _) in names {
             node.store.keep(bodyBytes: bodyBytes, in: location.segment)
@@ -222,12 +220,5 @@ final class CompactionPass {
         let bytes = UnsafeRawPointer(node.store.memory.bytes(of: entry.record))
         return MessageRecord.bodyID(of: bytes, MessageRecord.shape(of: bytes))
             == publish.message.number(at: publish.message.count - 8)
-    }
-
-    private func isDelivered(_ name: MessageName, _ holder: Holder) -> Bool {
-        switch holder {
-        case .queue(let queue): (queue.entry(name.sequence)?.flags ?? 0) & QueueEntry.redelivered != 0
-        case .channel: true
-        }
     }
 }

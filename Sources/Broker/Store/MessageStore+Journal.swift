@@ -87,18 +87,15 @@ extension MessageStore {
 
     /// Copies a message's record to the journal's end, for some of its queues; returns the new location.
     func journal(
-        copyOf publish: PublishRecord, as kind: RecordKind,
-        for names: [(name: MessageName, isDelivered: Bool, wallExpiry: UInt64)]
+        copyOf publish: PublishRecord, as kind: RecordKind, for names: [(name: MessageName, wallExpiry: UInt64)]
     ) -> JournalLocation {
         var target = append(kind, byteCount: 16 + names.count * (MessageName.byteCount + 8) + publish.message.count)
         writePublish(
             target, wallExpiry: QueueEntry.never, names: names.count | PublishRecord.ownExpiries,
             messageBytes: publish.message.count)
         target += 16
-        for (name, isDelivered, wallExpiry) in names {
-            MessageName(
-                queue: name.queue, sequence: name.sequence | (isDelivered ? MessageName.deliveredBit : 0)
-            ).write(target)
+        for (name, wallExpiry) in names {
+            name.write(target)
             target.storeBytes(of: wallExpiry.littleEndian, toByteOffset: MessageName.byteCount, as: UInt64.self)
             target += MessageName.byteCount + 8
         }

@@ -40,8 +40,6 @@ final class MessageStore {
     // What goes into the next batch.
     /// Messages that have ended in this tick.
     @exclusivity(unchecked) private var ended: [MessageName] = []
-    /// Queues whose highest delivered sequence has changed.
-    @exclusivity(unchecked) private var deliveredQueues: [Queue] = []
 
     // Commits of several slices.
     /// How many of them have begun and are not complete.
@@ -63,6 +61,8 @@ final class MessageStore {
     /// Records that nothing waits for are written after a moment, so that more of them share one write.
     private var isFlushTimerSet = false
     private var isFlushDue = false
+    /// The position behind the record of `journalStart`.
+    @exclusivity(unchecked) private var startEnd = JournalPosition.zero
 
     init(_ configuration: NodeConfiguration) {
         journal = Journal(storage: configuration.storage, segmentLimit: configuration.segmentBytes)
@@ -188,26 +188,32 @@ final class MessageStore {
         ended.removeAll(keepingCapacity: true)
     }
 
-    // MARK: Deliveries
+    // MARK: Orderly stops
 
-    /// Notes that a queue's `deliveredUpTo` has grown. After a crash its messages up to there count as redelivered.
-    func noteDeliveries(of classic: ClassicQueue) {
-        guard !classic.isDeliveryNoted else { return }
-        classic.isDeliveryNoted = true
-        deliveredQueues.append(classic.queue)
-    }
-
-    private func journalDeliveries() {
-        guard !deliveredQueues.isEmpty else { return }
-        for queue in deliveredQueues {
-            guard let classic = queue.stored else { continue }
-            classic.isDeliveryNoted = false
-            guard queue.unackedCount > 0 || !classic.sorted.isEmpty, !queue.isDeleted else { continue }
-            MessageName(queue: queue.id, sequence: classic.deliveredUpTo)
-                .write(append(.delivered, byteCount: MessageName.byteCount))
+    /// Journals how far each queue has delivered. The next start marks only these messages as redelivered.
+    func journalStop() {
+        // Until a member has restored its messages, its queues know nothing of them.
+        guard journal.keepsBytes, node.cluster?.recovered.isEmpty ?? true else { return }
+        // A mirror may take over and deliver more.
+        let queues = node.queueList.slots.compactMap { $0?.classic }.filter {
+            $0.queue.isDurable && $0.lastSequence > 0 && $0.queue.mirroring?.isMirrored != true
         }
-        deliveredQueues.removeAll(keepingCapacity: true)
+        guard !queues.isEmpty else { return }
+        var target = append(.stopped, byteCount: queues.count * MessageName.byteCount)
+        for classic in queues {
+            MessageName(queue: classic.queue.id, sequence: max(classic.deliveredUpTo, classic.markedUpTo)).write(target)
+            target += MessageName.byteCount
+        }
     }
+
+    /// Cancels the record of the last stop, which the next delivery makes untrue.
+    func journalStart() {
+        _ = append(.stopped, byteCount: 0)
+        (startEnd, isFlushDue) = (journal.appended, true)
+    }
+
+    /// Whether the disk has the record of `journalStart`, if there is one. Nothing may be delivered before.
+    var isStartDurable: Bool { journal.durable >= startEnd }
 
     // MARK: Commits
 
@@ -287,7 +293,7 @@ final class MessageStore {
     /// Writes the next batch: at once if an event waits for it, otherwise after a moment, to gather more.
     func flush() {
         journalEnds()
-        guard journal.isIdle, journal.hasUnwritten || (!deliveredQueues.isEmpty && journal.keepsBytes) else { return }
+        guard journal.hasUnwritten else { return }
         if isFlushDue || !waiters.isEmpty || !journal.keepsBytes || node.isShuttingDown { return write() }
         guard !isFlushTimerSet else { return }
         isFlushTimerSet = true
@@ -298,7 +304,6 @@ final class MessageStore {
 
     private func write() {
         isFlushDue = false
-        if journal.keepsBytes { journalDeliveries() }
         guard let (storage, batch) = journal.beginFlush() else { return }
         if let last = waiters.last, last.position <= journal.written { openRun = nil }
         // Keeps the node alive. Not weak: weak references to the node would slow down all its reference counting.

@@ -7,7 +7,7 @@ internal import Journal
 /// record follows.
 enum RecordKind: UInt8 {
     /// A message: expiry 8 (nanoseconds since 1970, all ones for never), number of queues 4, message bytes 4, then for
-    /// each queue its id 8 and the message's sequence 8 (highest bit set: delivered before), then the message (see
+    /// each queue its id 8 and the message's sequence 8 (its highest bit does not count), then the message (see
     /// `MessageRecord`; of a body in chunks only the id). If the highest bit of the number of queues is set, the message's
     /// expiry in each queue, 8, follows its sequence there, and the first one does not count.
     case publish = 1
@@ -24,8 +24,7 @@ enum RecordKind: UInt8 {
     case topology = 7
     /// A part of a large body: the body's id 8, which part 8, then its bytes. It counts once a publish names the body.
     case chunk = 8
-    /// For each queue its id 8 and an arrival 8: the messages up to it may have been delivered. Later
-    /// publishes are not affected, so the record may be removed with those before it.
+    /// Ignored. Earlier versions noted with it how far a queue had delivered, but only after the deliveries.
     case delivered = 9
     /// As `publish`, for a message that was journaled only to free memory. It is ignored after a restart.
     case transient = 10
@@ -35,12 +34,15 @@ enum RecordKind: UInt8 {
     case raftSnapshot = 12
     /// A queue's id 8: earlier records of its messages do not count any more. The same names may follow again.
     case begunAnew = 13
+    /// An orderly stop. For each queue its id 8 and an arrival 8: later messages have never been delivered. Only the last
+    /// such record counts, and a start cancels it with an empty one.
+    case stopped = 14
 }
 
 /// One message of one queue, as records name it.
 struct MessageName: Hashable {
     static let byteCount = 16
-    /// Bit in a written sequence: the message has been delivered before.
+    /// Bit in a written sequence with which earlier versions marked a message that had been delivered.
     static let deliveredBit: UInt64 = 1 << 63
 
     let queue: UInt64
@@ -95,15 +97,11 @@ struct PublishRecord {
         }
     }
 
-    /// One of the names, and whether the message had been delivered there.
-    func name(_ index: Int) -> (name: MessageName, isDelivered: Bool) {
+    /// One of the names.
+    func name(_ index: Int) -> MessageName {
         // `init` has checked that all names are there.
-        let name =
-            payload.name(at: 16 + index * nameBytes) ?? MessageName(queue: 0, sequence: 0)
-        return (
-            MessageName(queue: name.queue, sequence: name.sequence & ~MessageName.deliveredBit),
-            name.sequence & MessageName.deliveredBit != 0
-        )
+        let name = payload.name(at: 16 + index * nameBytes) ?? MessageName(queue: 0, sequence: 0)
+        return MessageName(queue: name.queue, sequence: name.sequence & ~MessageName.deliveredBit)
     }
 
     /// When the message expires in one of the queues: nanoseconds since 1970, or `QueueEntry.never`.
@@ -112,7 +110,7 @@ struct PublishRecord {
         return payload.number(at: 16 + index * nameBytes + MessageName.byteCount) ?? wallExpiry
     }
 
-    func names(_ name: MessageName) -> Bool { (0..<nameCount).contains { self.name($0).name == name } }
+    func names(_ name: MessageName) -> Bool { (0..<nameCount).contains { self.name($0) == name } }
 }
 
 extension UnsafeRawBufferPointer {

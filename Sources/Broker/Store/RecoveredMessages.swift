@@ -18,19 +18,14 @@ final class RecoveredMessages {
     /// The highest arrival in a purged range. A later purge may end lower ones: of messages that were requeued.
     private var endedUpTo: UInt64 = 0
     private(set) var lastArrival: UInt64 = 0
-    /// The messages up to this arrival may have been delivered.
-    private(set) var deliveredUpTo: UInt64 = 0
+    /// The messages up to this arrival may have been delivered: all, unless the node was stopped in order.
+    var deliveredUpTo = UInt64.max
 
     /// Whether a record is the first one of its message, and the message has not ended.
     func expects(_ sequence: UInt64) -> Bool {
         lastArrival = max(lastArrival, QueueEntry.arrival(of: sequence))
         return place(of: sequence) == nil && others[sequence] == nil && !endedBefore.contains(sequence)
             && !isInEndedRange(sequence)
-    }
-
-    func delivered(upTo arrival: UInt64) {
-        deliveredUpTo = max(deliveredUpTo, arrival)
-        lastArrival = max(lastArrival, QueueEntry.arrival(of: arrival))
     }
 
     private func isInEndedRange(_ sequence: UInt64) -> Bool {

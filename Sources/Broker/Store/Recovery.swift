@@ -36,6 +36,8 @@ private final class Recovery {
     private var chunked: [RecordPosition] = []
     /// Stored records of Raft groups.
     private var groups = StoredGroups()
+    /// The last record of an orderly stop: queues, and how far they have delivered.
+    private var stop: [MessageName] = []
     /// Changes of the topology that cannot be read.
     private var unreadableChanges = 0
     private var summary = RecoverySummary()
@@ -57,6 +59,9 @@ private final class Recovery {
                     + "them. Start that one, or start with --salvage to go on without them and their messages.")
         }
         store.resume(after: recovered)
+        if !stop.isEmpty { store.journalStart() }
+        // The record that has cancelled the stop may be in a damaged part.
+        if recovered.damage.isEmpty { for name in stop { messages[name.queue]?.deliveredUpTo = name.sequence } }
         store.topology.recovered(from: recovered.segments.first?.segment ?? 0)
         summary.damage = recovered.damage
         groups.isHeld = true
@@ -114,8 +119,8 @@ private final class Recovery {
             case .raftWrite: groups.takeWrite(payload, in: location.segment)
             case .raftSnapshot: groups.takeSnapshot(payload)
             case .chunk: takeChunk(payload, location)
-            case .delivered: takeDelivered(payload)
-            case .transient: true
+            case .stopped: takeStop(payload)
+            case .transient, .delivered: true
             case .begunAnew: takeBeginning(payload)
             case .transactionPublish, .transactionSettle, .committed: false
             }
@@ -130,12 +135,12 @@ private final class Recovery {
         let size = UInt32(clamping: publish.shape.bodyBytes)
         var record: RecordPosition?
         for index in 0..<publish.nameCount {
-            let (name, isDelivered) = publish.name(index)
+            let name = publish.name(index)
             let messages = self.messages(of: name.queue)
             guard messages.expects(name.sequence) else { continue }
             let expiry = store.expiry(ofWall: publish.expiry(index))
             // Journaled messages are persistent. The flag makes mirrors journal them too.
-            let flags = QueueEntry.persistent | (isDelivered ? QueueEntry.redelivered : 0)
+            let flags = QueueEntry.persistent
             let entry: QueueEntry
             if publish.shape.isChunked {
                 if let record { store.memory.retain(record) }
@@ -226,13 +231,9 @@ private final class Recovery {
         return true
     }
 
-    private func takeDelivered(_ payload: UnsafeRawBufferPointer) -> Bool {
-        guard payload.count % MessageName.byteCount == 0 else { return false }
-        for place in stride(from: 0, to: payload.count, by: MessageName.byteCount) {
-            guard let name = payload.name(at: place) else { return false }
-            messages(of: name.queue).delivered(upTo: name.sequence)
-        }
-        return true
+    private func takeStop(_ payload: UnsafeRawBufferPointer) -> Bool {
+        stop = stride(from: 0, to: payload.count, by: MessageName.byteCount).compactMap(payload.name(at:))
+        return stop.count * MessageName.byteCount == payload.count
     }
 
     private func takeSettle(_ payload: UnsafeRawBufferPointer) -> Bool {
@@ -341,8 +342,6 @@ extension MessageStore {
                 discarded += 1
                 return forget(entry)
             }
-            var entry = entry
-            if entry.arrival <= messages.deliveredUpTo { entry.flags |= QueueEntry.redelivered }
             if isCopy { stored.restoreCopy(entry) } else { stored.restore(entry) }
             restored += 1
         }

@@ -13,8 +13,9 @@ struct Transaction {
     private var copies = 0
     /// Settlements that take effect with the commit. Until then the channel's `unacked` has the deliveries as pending.
     var settlements: [PendingSettlement] = []
-    /// For transactions that another node hands over: how many publishes had come when each of them was complete.
-    var marks: [(publishes: Int, transaction: UInt64)] = []
+    /// For transactions that another node hands over: how many publishes had come when each of them was complete, and
+    /// what its `RelayMark` said.
+    var marks: [(publishes: Int, transaction: UInt64, isRepeated: Bool)] = []
 
     /// Adds a client's publish.
     mutating func add(_ publish: Publish, in node: Node) {

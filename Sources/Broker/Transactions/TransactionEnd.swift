@@ -62,7 +62,9 @@ final class TransactionEnd: CommitWaiter {
     private var publishes: ArraySlice<Publish>
     private var settlements: ArraySlice<PendingSettlement>
     /// See `Transaction.marks`.
-    private let marks: [(publishes: Int, transaction: UInt64)]
+    private let marks: [(publishes: Int, transaction: UInt64, isRepeated: Bool)]
+    /// Whether a transaction that is still to be applied is repeated: consumers may have got its messages.
+    private var isRepeated = false
     /// Unroutable messages to return to the client when the rest is durable.
     private var returns: ArraySlice<Publish> = []
     /// Settlements in relayed queues and quorum queues. They are forwarded when the rest is durable, because they cannot
@@ -200,6 +202,7 @@ final class TransactionEnd: CommitWaiter {
             let inbox = node.rollForward.inbox(of: origin, in: node)
             guard inbox.enter(self) else { return true }
             passOver(upTo: inbox.mark, in: node)
+            isRepeated = marks.contains { $0.isRepeated && $0.transaction > inbox.mark }
             self.inbox = inbox
         }
         if isJournaled(in: node) {
@@ -349,6 +352,7 @@ final class TransactionEnd: CommitWaiter {
             isAboutToFill(queue, bodyBytes: publish.message.bodyBytes)
         }
         node.publish(publish, from: .commit(self, channel))
+        if isRepeated { for queue in publish.queues { queue.classic?.markLast() } }
     }
 
     private func carryOut(_ pending: PendingSettlement, on channel: Channel?, in node: Node) {
@@ -445,6 +449,7 @@ final class TransactionEnd: CommitWaiter {
             let post = posts[place]
             let isAwaited = post.isAwaited && origin == nil
             posts[place].number = post.outbox.post(post.slip, of: self, isAwaited: isAwaited)
+            if isRepeated { post.outbox.repeatsUpTo = posts[place].number }
             if isAwaited { awaited += 1 } else if post.isAwaited { isIncomplete = true }
         }
         if let inbox, let mark = marks.last { inbox.write(mark.transaction, in: node) }

@@ -22,12 +22,14 @@ extension TransactionOutbox {
             case .letter(let letter, _): guard send(letter, on: channel, of: relay) else { return }
             // Only quorum queues keep deliveries for a transaction.
             case .settlement: break
-            case .end(let transaction): relay.send(RelayMark(transaction: transaction), on: channel)
+            case .end(let transaction):
+                relay.send(RelayMark(transaction: transaction, isRepeated: transaction <= repeatsUpTo), on: channel)
             }
             next += 1
         }
         guard next == steps.count else { return node.rollForward.note(self) }
         phase = .sent
+        if case .end(let last)? = steps.last { repeatsUpTo = max(repeatsUpTo, last) }
         relay.commit(channel, for: self)
         #if PLANTED_FAULTS
             if node.plantedFault == .settleWhenSent { isTaken() }

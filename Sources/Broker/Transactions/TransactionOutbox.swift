@@ -39,6 +39,8 @@ final class TransactionOutbox: CommitWaiter {
     private var done: UInt64 = 0
     /// The last transaction from before the node's restart.
     private var lastRestored: UInt64 = 0
+    /// The last transaction that a home may have had before; see `RelayMark.isRepeated`.
+    var repeatsUpTo: UInt64 = 0
     /// Transactions from before the restart for which the quorum queue keeps deliveries, and asks what became of them.
     private var inDoubt: [PreparedName] = []
     /// Transactions that the participant has not stored, and whether their commits wait for that.
@@ -115,7 +117,7 @@ final class TransactionOutbox: CommitWaiter {
     /// The two queues have been restored from the journal.
     func restored() {
         durable = slips.lastSequence
-        lastRestored = durable
+        (lastRestored, repeatsUpTo) = (durable, durable)
         // Transient messages are lost, but slips still name them: their sequences must not be used again.
         letters.lastSequence = max(letters.lastSequence, slips.lastSequence)
         node.rollForward.note(self)

@@ -82,8 +82,6 @@ public struct Journal {
         appended = JournalPosition(appended.rawValue + UInt64(max(byteCount, 1)))
     }
 
-    /// Whether the storage can take a batch.
-    public var isIdle: Bool { !isWriting && failure == nil }
     /// Whether something waits to be handed to the storage.
     public var hasUnwritten: Bool { !isWriting && failure == nil && written < appended }
     /// Memory of records that the storage has not written yet, in bytes.

@@ -36,7 +36,7 @@ struct MirrorRestartTests {
         #expect(cluster.run { (try? cluster.inSync("m", on: next)) == [others[1], leader].sorted() })
     }
 
-    @Test("what a consumer held comes again, marked as redelivered, and what had not been delivered is not")
+    @Test("what a consumer held comes again, and all that the old leader had is marked as redelivered")
     func redelivered() throws {
         let cluster = try TestCluster.mirroring()
         let client = try cluster.client(1)
@@ -51,7 +51,7 @@ struct MirrorRestartTests {
         reader.send(BasicConsume(queue: "m", consumerTag: "c", noAck: true), 1)
         #expect(cluster.run { reader.bodies.count == 4 })
         #expect(reader.bodies == ["m0", "m1", "m2", "m3"])
-        #expect(reader.deliveries.map(\.redelivered) == [true, true, false, false])
+        #expect(reader.deliveries.map(\.redelivered) == [true, true, true, true])
         #expect(cluster.promotions(on: 2) == ["2 unacked requeued"])
     }
 

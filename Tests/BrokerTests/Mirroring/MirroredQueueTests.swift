@@ -76,7 +76,7 @@ struct MirroredQueueTests {
         #expect(cluster.drain(reader, "m") == (0..<10).map { "m\($0)" })
     }
 
-    @Test("what a client of the old leader held is delivered again, marked as redelivered; what came after is not")
+    @Test("all that the old leader may have delivered is marked as redelivered; what came after it is not")
     func redelivered() throws {
         let cluster = try TestCluster.mirroring()
         let client = try cluster.client(1)
@@ -88,10 +88,11 @@ struct MirroredQueueTests {
         cluster.crash(1)
         #expect(cluster.run(3_000) { cluster.mirrorLeader(of: "m") == 2 })
         let reader = try cluster.client(2)
+        reader.publish(1, as: "new")
         reader.send(BasicConsume(queue: "m", consumerTag: "c", noAck: true), 1)
-        #expect(cluster.run { reader.bodies.count == 4 })
-        #expect(reader.bodies == ["m0", "m1", "m2", "m3"])
-        #expect(reader.deliveries.map(\.redelivered) == [true, true, false, false])
+        #expect(cluster.run { reader.bodies.count == 5 })
+        #expect(reader.bodies == ["m0", "m1", "m2", "m3", "new0"])
+        #expect(reader.deliveries.map(\.redelivered) == [true, true, true, true, false])
         let event = cluster.recorders[1].reading(from: Instant(nanoseconds: 0), to: cluster.now).events.map(\.event)
             .first { $0.kind == .promoted }
         #expect(event?.queue == "m")

@@ -68,7 +68,7 @@ struct PriorityTests {
         #expect(try afterCrash().drain("q", 1) == ordered([4, 14] + Array(1_001...1_005)))
     }
 
-    @Test("a message that was delivered before a crash is marked, and one that came later is not")
+    @Test("a message that was delivered before an orderly stop is marked, and one that came later is not")
     func redelivered() throws {
         let client = try client()
         client.publish(numbers: 5...5, to: "q")
@@ -76,9 +76,12 @@ struct PriorityTests {
         client.settle(disk)
         client.publish(numbers: 9...9, to: "q")
         client.settle(disk)
-        let later = try afterCrash()
+        client.node.shutDown(now: client.node.now)
+        while disk.sync() {}
+        let found = disk.afterCrash()
+        let later = try WireClient(try found.start().node, opening: [1])
         later.send(BasicConsume(queue: "q", consumerTag: "c"), 1)
-        later.tick()
+        later.settle(found)
         #expect(later.bodies == ["9", "5"])
         #expect(later.deliveries.map(\.redelivered) == [false, true])
     }

@@ -273,18 +273,14 @@ struct ColdMessagesTests {
         let (again, summary) = try found.start()
         #expect(summary.messages == 5 && summary.unreadable == 0 && summary.discarded == 0)
         let other = try WireClient(again, opening: [1])
-        func get(_ queue: String) -> (body: String?, isRedelivered: Bool?) {
+        func get(_ queue: String) -> String {
             other.forgetFrames()
             other.send(BasicGet(queue: queue, noAck: true), 1)
             other.settle(found)
-            var isRedelivered: Bool?
-            for case .method(1, .basicGetOK(let got)) in other.frames { isRedelivered = got.redelivered }
-            return (other.bodies.joined(), isRedelivered)
+            return other.bodies.joined()
         }
-        let a = [get("a"), get("a"), get("a")]
-        #expect(a.map(\.body) == ["shared", "held", large] && a.map(\.isRedelivered) == [true, false, false])
-        let b = [get("b"), get("b")]
-        #expect(b.map(\.body) == ["shared", large] && b.map(\.isRedelivered) == [true, false])
+        #expect([get("a"), get("a"), get("a")] == ["shared", "held", large])
+        #expect([get("b"), get("b")] == ["shared", large])
         #expect(again.store.segmentUse.total == 0 && again.store.keptBytes == 0)
     }
 
@@ -367,34 +363,6 @@ struct ColdMessagesTests {
             #expect(client.bodies == (1...300).map { "\($0)" })
         }
         #expect(node.store.segmentUse.total == 0 && node.store.keptBytes == 0)
-    }
-
-    @Test("what was delivered and not settled is redelivered after a crash, what was not is not")
-    func redelivered() throws {
-        let disk = CrashingDisk()
-        let node = try disk.start().node
-        let client = try WireClient(node, opening: [1])
-        client.send(QueueDeclare(queue: "q", durable: true), 1)
-        for number in 1...4 { client.publish("\(number)", to: "", key: "q", persistent: true, 1) }
-        client.send(BasicQos(prefetchCount: 2), 1)
-        client.send(BasicConsume(queue: "q", consumerTag: "c"), 1)
-        client.settle(disk)
-        func redeliveries(_ disk: CrashingDisk) throws -> [Bool] {
-            let other = try WireClient(try disk.afterCrash().start().node, opening: [1])
-            other.send(BasicConsume(queue: "q", consumerTag: "c"), 1)
-            other.tick()
-            return other.frames.compactMap {
-                if case .method(1, .basicDeliver(let deliver)) = $0 { deliver.redelivered } else { nil }
-            }
-        }
-        #expect(try redeliveries(disk) == [true, true, false, false])
-        // Deliver the others and requeue them before the journal has recorded the delivery.
-        client.send(BasicQos(prefetchCount: 3), 1)
-        client.send(BasicConsume(queue: "q", consumerTag: "d"), 1)
-        client.tick()
-        client.send(ChannelClose(), 1)
-        client.settle(disk)
-        #expect(try redeliveries(disk) == [true, true, true, true])
     }
 
     @Test("a message that cannot be read back ends the node's service and is given to nobody")

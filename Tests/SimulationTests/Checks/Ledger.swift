@@ -114,11 +114,8 @@ final class Ledger {
         touchedFirst.removeAll()
         early.removeAll()
         for message in messages {
-            for placement in message.placements {
-                // A message may count as delivered if it was taken for an answer that no client saw.
-                let isTaken = hasLostGet(placement.place) || pendingGets[placement.place, default: 0] > 0
-                placement.crashed(step: step, durable: durable, isPerhapsTaken: isTaken)
-            }
+            message.isFromBeforeCrash = true
+            for placement in message.placements { placement.crashed(step: step, durable: durable) }
             message.transaction?.crashed()
         }
         lostGets.removeAll()
@@ -149,7 +146,7 @@ final class Ledger {
 
     /// Records a delivery; returns what is wrong with it.
     func delivered(
-        _ placement: Placement, redelivered: Bool, to consumer: ConsumerModel?, now: (Int, UInt64)
+        _ placement: Placement, to consumer: ConsumerModel?, now: (Int, UInt64)
     ) -> String? {
         let (step, time) = now
         // Only for consumers: the answer to a `basic.get` may come later than the message was taken.
@@ -168,7 +165,7 @@ final class Ledger {
         }
         placement.message.handled(step: step, time: time)
         touched.append(placement)
-        if !redelivered { touchedFirst.append(placement) }
+        if placement.isWaiting { touchedFirst.append(placement) }
         return nil
     }
 
@@ -182,7 +179,7 @@ final class Ledger {
             let earlier = stream.placements[stream.next]
             guard earlier.message.index < placement.message.index else { return nil }
             stream.next += 1
-            let isOver = earlier.first + earlier.again > 0 || earlier.goneAt != nil || earlier.isPerhapsGone
+            let isOver = !earlier.isWaiting || earlier.goneAt != nil || earlier.isPerhapsGone
             // Messages of uncommitted transactions may lie between committed ones.
             let transaction = earlier.message.transaction
             if isOver || (transaction != nil && transaction?.state != .committed) { continue }

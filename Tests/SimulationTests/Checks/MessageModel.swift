@@ -42,6 +42,8 @@ final class MessageModel {
     private(set) var handledAt: Int?
     private(set) var handledTime: UInt64?
     var placements: [Placement] = []
+    /// Whether the node has crashed since the client began to send it.
+    var isFromBeforeCrash = false
 
     init(
         id: Int, publisher: ChannelModel, route: Route, body: [UInt8], begun: Int, begunTime: UInt64,

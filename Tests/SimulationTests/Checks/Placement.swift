@@ -6,7 +6,7 @@ final class Placement {
     /// Deliveries that were not flagged as redelivered, and those that were, since the node started.
     private(set) var first = 0
     private(set) var again = 0
-    /// The node may have delivered the message before it crashed.
+    /// A client had got the message before the node crashed.
     private var wasDelivered = false
     /// The step in which the message left the queue for good.
     private(set) var goneAt: Int?
@@ -30,6 +30,8 @@ final class Placement {
     }
 
     var name: String { "message \(message.id) in \(place)" }
+    /// Whether it was not delivered since the node started.
+    var isWaiting: Bool { first + again == 0 }
     /// Whether the message can outlive its node.
     var survives: Bool { message.route.isPersistent && Topology.isDurable(place) }
 
@@ -55,7 +57,7 @@ final class Placement {
 
     /// The client requested a purge after the message had arrived: if no client has the message, it is gone.
     func purged(asked: Int, step: Int) {
-        guard message.handledAt ?? .max < asked, first + again == 0, goneAt == nil, !isPerhapsGone else { return }
+        guard message.handledAt ?? .max < asked, isWaiting, goneAt == nil, !isPerhapsGone else { return }
         goneAt = step
         isPurged = true
     }
@@ -81,8 +83,8 @@ final class Placement {
 
     /// The node has crashed and lost its memory. `durable` is the step of the last flush request that is known to be on
     /// the disk.
-    func crashed(step: Int, durable: Int, isPerhapsTaken: Bool) {
-        if first + again > 0 || isPerhapsTaken { wasDelivered = true }
+    func crashed(step: Int, durable: Int) {
+        if !isWaiting { wasDelivered = true }
         (first, again) = (0, 0)
         holders.removeAll()
         if let goneAt {
@@ -102,8 +104,10 @@ final class Placement {
     /// What is wrong with the message at the end of a tick.
     var contradiction: String? {
         if holders.count > 1 { return "\(name) is with \(holders.count) consumers at once" }
-        if first > 1 { return "\(name) was delivered twice without being flagged as redelivered" }
-        if first == 0, again > 0, !wasDelivered { return "\(name) was flagged as redelivered in its first delivery" }
+        if first > (wasDelivered ? 0 : 1) { return "\(name) was delivered twice without being flagged as redelivered" }
+        if first == 0, again > 0, !message.isFromBeforeCrash {
+            return "\(name) was flagged as redelivered in its first delivery"
+        }
         return nil
     }
 

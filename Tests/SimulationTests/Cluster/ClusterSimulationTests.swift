@@ -104,6 +104,7 @@ struct ClusterSimulationTests {
             (.unmirroredConfirm, ["is lost"]),
             (.deadLettersAgain, ["comes again after it was taken"]),
             (.forgottenPreparation, ["which a transaction has acknowledged", "is delivered again"]),
+            (.unmarkedRedelivery, ["as new, and was"]),
         ])
     func plantedFault(_ fault: ClusterFault, reasons: [String]) throws {
         let caught = (1...Self.faultSeeds).lazy.map { run($0, fault: fault) }.first { $0.failure != nil }

@@ -94,7 +94,7 @@ extension ServerObserver {
     /// Checks that new messages come in publish order (AMQP 0-9-1 §4.7). A message that was taken for a `basic.get`
     /// whose channel ended returns unseen, and later messages may have overtaken it.
     private func checkOrder(_ message: MessageModel, _ deliver: BasicDeliver, _ consumer: ConsumerModel) -> String? {
-        guard !deliver.redelivered else { return nil }
+        guard message.placement(in: consumer.place).isWaiting else { return nil }
         let last = consumer.lastFirst[message.publisher.id] ?? -1
         consumer.lastFirst[message.publisher.id] = message.index
         guard message.index > last || simulation.ledger.hasLostGet(consumer.place) else {
@@ -116,7 +116,7 @@ extension ServerObserver {
         let delivery = DeliveryModel(tag: tag, placement: placement, channel: channel, consumer: target.consumer)
         let wrong =
             simulation.ledger.delivered(
-                placement, redelivered: redelivered, to: target.consumer, now: (simulation.step, simulation.time))
+                placement, to: target.consumer, now: (simulation.step, simulation.time))
             ?? placement.delivered(delivery, redelivered: redelivered, noAck: target.noAck, step: simulation.step)
         if let wrong { return wrong }
         simulation.statistics.deliveries += 1

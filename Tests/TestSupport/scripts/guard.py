@@ -3,7 +3,7 @@
     guard.py COMMAND [ARGUMENT …]
 
 A test that starts a process holds the guard's standard input open; when the test is gone, however it went, the command
-and everything it started are killed.
+and everything it started are ended. Any input kills them at once, with SIGKILL.
 """
 
 import os
@@ -22,7 +22,10 @@ def main():
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, lambda *_: stop.append(True))
     while process.poll() is None and not stop:
-        if select.select([sys.stdin], [], [], POLL_SECONDS)[0] and not os.read(sys.stdin.fileno(), 4096):
+        if select.select([sys.stdin], [], [], POLL_SECONDS)[0]:
+            if os.read(sys.stdin.fileno(), 4096):
+                os.killpg(process.pid, signal.SIGKILL)
+                process.wait()
             stop.append(True)
     # A word first, so that sockets and folders are put away.
     for word in (signal.SIGTERM, signal.SIGKILL):

@@ -13,10 +13,10 @@ extension ClassicQueue {
         if entry.expiry != QueueEntry.never { noteExpiring() }
     }
 
-    /// Finishes the restore with the highest arrivals found in the journal.
+    /// Finishes the restore with the highest arrival in the journal, and the highest that may have been delivered.
     func restored(lastArrival: UInt64, deliveredUpTo: UInt64) {
         lastSequence = lastArrival
-        self.deliveredUpTo = deliveredUpTo
+        markedUpTo = min(deliveredUpTo, lastArrival)
         noteLength()
     }
 

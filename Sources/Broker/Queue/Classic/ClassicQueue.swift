@@ -31,10 +31,12 @@ final class ClassicQueue {
     @exclusivity(unchecked) var coldReady = 0
     /// What commits that are not complete have put into the queue.
     @exclusivity(unchecked) var openCommits = OpenCommits()
-    /// Highest arrival of a delivered message that survives a restart.
+    /// Highest arrival of a message that was delivered or marked since the start. On a mirror: as far as it has heard.
     @exclusivity(unchecked) var deliveredUpTo: UInt64 = 0
-    /// Whether that arrival is still to be journaled.
-    @exclusivity(unchecked) var isDeliveryNoted = false
+    /// Messages up to this arrival are marked as redelivered: a client may have got them before a restart, or from an
+    /// earlier leader. A message without the mark has never been delivered (RabbitMQ, "Reliability Guide"). Deliveries
+    /// wait for neither the disk nor mirrors, so after a crash nothing tells which ones there were.
+    @exclusivity(unchecked) var markedUpTo: UInt64 = 0
 
     @exclusivity(unchecked) var rotation: ConsumerRotation
     /// In the node's list of queues that have something to deliver.
@@ -85,6 +87,19 @@ final class ClassicQueue {
 
     /// Makes sure that new messages arrive after the one with this sequence.
     func hasSeen(_ sequence: UInt64) { lastSequence = max(lastArrival, QueueEntry.arrival(of: sequence)) }
+
+    /// Marks all messages that have come so far as redelivered.
+    func markAll() { markedUpTo = lastArrival }
+
+    /// Marks the message that has come last as redelivered.
+    func markLast() {
+        _ = update(lastSequence) { entry in
+            var marked = entry
+            marked.flags |= QueueEntry.redelivered
+            return marked
+        }
+        deliveredUpTo = lastArrival
+    }
 
     /// Counts a message that has become ready.
     @inline(__always)
@@ -221,7 +236,11 @@ final class ClassicQueue {
         if isHeldBack { return nil }
         if hasExpiring, !dropExpired() { return nil }
         if coldReady > 0, !prepareHead() { return nil }
-        let entry = removeFirst()
+        guard var entry = removeFirst() else { return nil }
+        #if PLANTED_FAULTS
+            if node.plantedFault == .forgetMarks { markedUpTo = 0 }
+        #endif
+        if entry.arrival <= markedUpTo { entry.flags |= QueueEntry.redelivered }
         // The next message may expire earlier than this one.
         if hasExpiring { watchHead() }
         return entry

@@ -31,7 +31,7 @@ extension Channel {
         guard let mark = try? RelayMark(decoding: &reader), reader.remaining == 0, transaction != nil else {
             throw ProtocolException(.frameError, "the end of a transaction on a relay that cannot be read")
         }
-        transaction?.marks.append((transaction?.publishes.count ?? 0, mark.transaction))
+        transaction?.marks.append((transaction?.publishes.count ?? 0, mark.transaction, mark.isRepeated))
     }
 
     /// Sends a settlement to the node that made the delivery. Returns that node, or nil if it has forgotten it.

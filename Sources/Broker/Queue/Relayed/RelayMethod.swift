@@ -39,17 +39,25 @@ enum RelayPublish {
 /// Ends a transaction on a relay that carries the transactions of the node that opened it: all publishes since the last
 /// mark belong to this transaction. No client may send it.
 ///
-/// Sizes in bytes: class 2, method 2, the number of the transaction 8.
+/// Sizes in bytes: class 2, method 2, the number of the transaction 8, whether it is repeated 1.
 struct RelayMark: MethodPayload {
     static let id = MethodID(classID: 60, methodID: 0xFF02)
 
     let transaction: UInt64
+    /// Whether a home may have had the transaction before, delivered its messages, and lost it in a crash.
+    let isRepeated: Bool
 
-    init(transaction: UInt64) { self.transaction = transaction }
+    init(transaction: UInt64, isRepeated: Bool) { (self.transaction, self.isRepeated) = (transaction, isRepeated) }
 
-    init(decoding reader: inout WireReader) throws(WireError) { transaction = try reader.readUInt64() }
+    init(decoding reader: inout WireReader) throws(WireError) {
+        transaction = try reader.readUInt64()
+        isRepeated = try reader.readUInt8() != 0
+    }
 
-    func encodeArguments(into writer: inout WireWriter) { writer.write(transaction) }
+    func encodeArguments(into writer: inout WireWriter) {
+        writer.write(transaction)
+        writer.write(UInt8(isRepeated ? 1 : 0))
+    }
 }
 
 /// Answers a request about a queue that another node leads by now, or that is about to be deleted. Only the end of a

@@ -134,12 +134,8 @@ final class ClusterLedger {
 
     private func deliverAsNew(_ copy: ClusterCopy, _ delivery: ClusterDelivery) -> String? {
         if copy.isDeadLetter { return nil }
-        if let before = copy.deliveredAsNewAt {
-            if !mayBeForgotten(copy, delivery) { return "\(copy.name) is delivered as new, and was \(ago(before))" }
-        }
+        if let before = copy.deliveredAsNewAt { return "\(copy.name) is delivered as new, and was \(ago(before))" }
         copy.deliveredAsNewAt = world.time
-        copy.deliveredInLife = homes[copy.queue].map { delivery.life(of: $0) }
-        copy.deliveredInReign = delivery.reign
         guard let consumer = delivery.consumer else { return nil }
         if ClusterTopology.queue(copy.queue)?.isMirrored == true {
             // The consumer continues with a new leader, which may not know what the old one has delivered.
@@ -153,15 +149,6 @@ final class ClusterLedger {
         }
         consumer.lastNumbers[message.publisher] = message.number
         return nil
-    }
-
-    /// Whether a queue may deliver a message as new once more. A classic queue records its deliveries on the disk and
-    /// with its mirrors, but does not wait for that.
-    private func mayBeForgotten(_ copy: ClusterCopy, _ delivery: ClusterDelivery) -> Bool {
-        if ClusterTopology.queue(copy.queue)?.isQuorum == true { return false }
-        if let reign = delivery.reign { return copy.deliveredInReign != reign }
-        // No home is known for a mirrored queue while its leader changes, nor for a volatile queue.
-        return homes[copy.queue].map { copy.deliveredInLife != delivery.life(of: $0) } ?? true
     }
 
     private func ago(_ time: UInt64) -> String { "\((world.time - time) / 1_000_000) ms ago" }

@@ -77,10 +77,6 @@ final class ClusterCopy {
     var deliveries = 0
     /// When it was delivered as new for the first time.
     var deliveredAsNewAt: UInt64?
-    /// In which life of the queue's home node that was, at the latest; nil without a known home.
-    var deliveredInLife: Int?
-    /// Under which leader of a mirrored queue that was.
-    var deliveredInReign: ClusterReign?
     /// The message may be gone: a client has settled it, or it was delivered without acknowledgement.
     var mayBeGone: Bool { settlements > 0 }
     /// Since then the message must not come any more.

@@ -107,9 +107,6 @@ final class ClusterDelivery {
         self.node = node
         if consumer != nil, let known = node.reigns[queue], known == node.reign(of: queue) { reign = known }
     }
-
-    /// The latest life of the queue's home node that can have sent this.
-    func life(of home: UInt32) -> Int { home == node.number ? node.life : node.heardLives[home] ?? 0 }
 }
 
 /// The time of one leader of a mirrored queue: its epoch, and the latest life of its node in that time.

@@ -20,6 +20,8 @@ enum ClusterFault: String, CaseIterable {
     case deadLettersAgain
     /// A quorum queue requeues what it keeps for the transactions of a node that is down.
     case forgottenPreparation
+    /// A classic queue does not mark as redelivered what it had before a crash.
+    case unmarkedRedelivery
 
     var inNode: Broker.PlantedFault? {
         switch self {
@@ -28,6 +30,7 @@ enum ClusterFault: String, CaseIterable {
         case .unmirroredConfirm: .confirmBeforeMirrors
         case .deadLettersAgain: .forgetArrivedDeadLetters
         case .forgottenPreparation: .forgetPreparations
+        case .unmarkedRedelivery: .forgetMarks
         default: nil
         }
     }

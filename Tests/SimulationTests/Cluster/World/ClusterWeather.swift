@@ -99,8 +99,11 @@ struct ClusterWeather {
             nodes = 3
             (calmMilliseconds, crashes, partitions, resets) = (600, 0, 1, 0)
             (pauses, slowDisks, ambushPercent, coupPercent, commitAmbushPercent) = (0, 0, 0, 0, 0)
+            // A slow disk and a fast network: most of a commit lies between its preparation and its settlement.
+            (lossiness, latencies, tickMicroseconds, syncMicroseconds) = (0, [100], 100, 10_000)
             commitBreakPercent = 50
-        case .confirmBeforeMajority, .staleLeaderAnswers, .lostDeduplication, .deadLettersAgain: break
+        case .confirmBeforeMajority, .staleLeaderAnswers, .lostDeduplication, .deadLettersAgain, .unmarkedRedelivery:
+            break
         }
     }
 }
@@ -191,7 +194,7 @@ extension ClusterWorld {
             plan(.ambush(node, life: node.life), after: random.nanoseconds(upToMicroseconds: span))
         }
         if weather.commitBreakPercent > 0, random.chance(weather.commitBreakPercent) {
-            plan(.interruption(node, life: node.life), after: random.nanoseconds(upToMicroseconds: span))
+            plan(.interruption(node, life: node.life), after: random.nanoseconds(upToMicroseconds: 2 * span))
         }
     }
 

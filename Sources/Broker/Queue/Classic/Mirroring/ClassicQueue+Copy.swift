@@ -13,9 +13,8 @@ extension ClassicQueue {
             return false
         }
         let expiry = node.store.expiry(ofWall: message.wallExpiry)
-        let isPersistent = UInt32(message.flags) & QueueEntry.persistent != 0
-        var flags = UInt32(message.flags) & (QueueEntry.persistent | QueueEntry.redelivered)
-        let isKept = isPersistent && queue.isDurable
+        var flags = UInt32(message.flags) & QueueEntry.persistent
+        let isKept = flags != 0 && queue.isDurable
         if isKept {
             let name = MessageName(queue: queue.id, sequence: message.sequence)
             flags |= node.store.journal(mirrored: record, as: name, wallExpiry: message.wallExpiry)
@@ -66,29 +65,12 @@ extension ClassicQueue {
     /// be written again.
     func beginCopyAnew() {
         discardReady()
-        guard node.store.journal.keepsBytes, queue.isDurable else { return }
-        node.store.journalNewBeginning(of: queue)
         deliveredUpTo = 0
+        if node.store.journal.keepsBytes, queue.isDurable { node.store.journalNewBeginning(of: queue) }
     }
 
-    /// Marks the messages that the old leader has delivered as redelivered; returns how many there are.
-    func markDeliveredCopies() -> Int {
-        let delivered = readyEntries(after: 0, through: highestSequence(ofArrival: deliveredUpTo), limit: .max)
-            .filter { $0.arrival <= deliveredUpTo }
-        for entry in delivered {
-            var marked = entry
-            marked.flags |= QueueEntry.redelivered
-            _ = sorted.update(entry.sequence) { _ in marked }
-        }
-        return delivered.count
-    }
-
-    /// The leader may have delivered everything up to an arrival.
-    func leaderDelivered(upTo arrival: UInt64) {
-        guard arrival > deliveredUpTo else { return }
-        deliveredUpTo = arrival
-        if queue.isDurable { node.store.noteDeliveries(of: self) }
-    }
+    /// The leader has delivered messages up to an arrival.
+    func leaderDelivered(upTo arrival: UInt64) { deliveredUpTo = max(deliveredUpTo, arrival) }
 }
 
 extension [ClosedRange<UInt64>] {

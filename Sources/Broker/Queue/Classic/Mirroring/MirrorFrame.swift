@@ -98,7 +98,7 @@ enum MirrorOperation {
         case chunk = 5
     }
 
-    /// The header of a message: its sequence 8, its expiry 8 in nanoseconds since 1970, flags 1 (1 delivered before, 2
+    /// The header of a message: its sequence 8, its expiry 8 in nanoseconds since 1970, flags 1 (2 if it is
     /// persistent), and the size of the message that follows 4.
     struct Message {
         static let byteCount = 21

@@ -242,7 +242,7 @@ final class MirrorLeader {
     }
 
     func content(of entry: QueueEntry) -> MirrorSession.Item.Content {
-        let flags = UInt8(entry.flags & (QueueEntry.redelivered | QueueEntry.persistent))
+        let flags = UInt8(entry.flags & QueueEntry.persistent)
         return .message(
             entry.record, sequence: entry.sequence, wallExpiry: node.store.wallExpiry(entry.expiry), flags: flags)
     }

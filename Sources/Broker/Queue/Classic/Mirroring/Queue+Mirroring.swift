@@ -35,6 +35,8 @@ extension Queue {
         case (nil, true): becomeLeader(from: old)
         case (let classic?, true) where old?.epoch != new.epoch:
             classic.endLeading(isDone: false)
+            // Another node may have led in between.
+            classic.markAll()
             beginMirroring()
         case (let classic?, true):
             if let old { node.recordMirrors(of: self, old, new) }
@@ -105,7 +107,8 @@ extension Queue {
         guard let copy = storedOrNew() else { return }
         copy.mirror.take()?.end()
         switchLeader(to: node.number)
-        let requeued = copy.markDeliveredCopies()
+        copy.markAll()
+        let requeued = copy.readyCount(through: copy.deliveredUpTo)
         copy.hasExpiring = copy.readyCount > 0
         copy.reading.checkedUpTo = 0
         node.recordPromotion(of: self, wasInSync: old?.isInSync(node.number) ?? false, requeued: requeued)
