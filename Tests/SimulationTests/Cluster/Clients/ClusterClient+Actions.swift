@@ -17,8 +17,11 @@ extension ClusterClient {
 
     private func act() {
         guard isReady, let connection, !connection.isOver, !connection.isClosing, !channels.isEmpty else { return }
-        let channel = world.random.pick(channels)
-        if channel.isTransactional, world.random.chance(10) { return endTransaction(on: channel) }
+        let favoured = world.weather.favoursTransactions ? channels.filter(\.isTransactional) : []
+        let channel = world.random.pick(favoured.isEmpty ? channels : favoured)
+        if channel.isTransactional, world.random.chance(favoured.isEmpty ? 10 : 25) {
+            return endTransaction(on: channel)
+        }
         switch world.random.below(1000) {
         case 0..<8: connection.cut()
         case 8..<14: close()

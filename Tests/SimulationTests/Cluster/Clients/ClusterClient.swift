@@ -94,7 +94,9 @@ final class ClusterClient {
         case .opened:
             isReady = true
             openChannel(isTransactional: false)
-            if !isScripted, world.random.chance(60) { openChannel(isTransactional: true) }
+            if !isScripted, world.weather.favoursTransactions || world.random.chance(60) {
+                openChannel(isTransactional: true)
+            }
         case .channelOpened: break
         case .delivery(let channel, let delivery):
             guard !channel.isEnded, !channel.isClosing, !delivery.noAck else { return }

@@ -35,6 +35,8 @@ struct ClusterWeather {
     var commitAmbushPercent: Int
     /// How often a link of a node that has been sent a commit breaks while it commits; percent.
     var commitBreakPercent = 0
+    /// Whether clients do most of their work in transactions. Otherwise a world has only a few commits.
+    var favoursTransactions = false
     /// A node's clock may show another time of day after a restart.
     let hasJumpingClocks: Bool
     /// A disk may count as damaged after a crash: one at a time, while the others have all data.
@@ -101,9 +103,11 @@ struct ClusterWeather {
             (pauses, slowDisks, ambushPercent, coupPercent, commitAmbushPercent) = (0, 0, 0, 0, 0)
             // A slow disk and a fast network: most of a commit lies between its preparation and its settlement.
             (lossiness, latencies, tickMicroseconds, syncMicroseconds) = (0, [100], 100, 10_000)
-            commitBreakPercent = 50
-        case .confirmBeforeMajority, .staleLeaderAnswers, .lostDeduplication, .deadLettersAgain, .unmarkedRedelivery:
-            break
+            (favoursTransactions, commitBreakPercent) = (true, 50)
+        case .unmarkedRedelivery:
+            // Homes that crash with the transactions of other nodes, which send them again.
+            favoursTransactions = true
+        case .confirmBeforeMajority, .staleLeaderAnswers, .lostDeduplication, .deadLettersAgain: break
         }
     }
 }
