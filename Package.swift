@@ -254,6 +254,11 @@ let package = Package(
     swiftLanguageModes: [.v6]
 )
 
+// `WARREN_WITHOUT="BrokerTests RaftTests"` leaves these targets out: `Tests/run` builds them only in release.
+if let without = Context.environment["WARREN_WITHOUT"]?.split(separator: " ") {
+    package.targets.removeAll { without.contains($0.name[...]) }
+}
+
 // `WARREN_ONLY="BrokerTests RaftTests"` leaves out what these targets do not need: `Tests/prepare engine` is quicker.
 if let only = Context.environment["WARREN_ONLY"] {
     var needed = only.split(separator: " ").map(String.init)
