@@ -28,6 +28,8 @@ struct RestartTests {
         #expect(ours == theirs.replacing(#", "deleted"]"#, with: "]"))
         // After a kill every message is marked, although a client held only message 1.
         #expect(ours.contains(#""topic-durable -> durable": ["persistent, redelivered"]"#), "\(ours)")
-        #expect(ours.contains(#""default -> settled": ["1, redelivered", "2, redelivered", "#), "\(ours)")
+        let settled = #"["1, redelivered", "2, redelivered", "3, redelivered", "last, redelivered"]"#
+        #expect(ours.contains(#""default -> settled": "# + settled), "\(ours)")
+        #expect(ours.contains(#""queues": ["durable", "settled", "purged"]"#), "\(ours)")
     }
 }
