@@ -1,4 +1,5 @@
 import Management
+import TestSupport
 import Testing
 
 /// Policies through any endpoint.
@@ -41,6 +42,48 @@ extension EndpointBehaviourTests {
             #expect(
                 isNotFound(
                     await failure { () async throws(EndpointError) in try await endpoint.policies(vhost: "none") }))
+        }
+    }
+
+    @Test("a policy for one type of queue applies only to that type", arguments: Way.allCases)
+    func queueTypes(way: Way) async throws {
+        try await withEndpoint(way) { endpoint, _ in
+            for (priority, target) in ["queues", "classic_queues", "quorum_queues", "streams"].enumerated() {
+                try await endpoint.setPolicy(
+                    PolicyInfo(
+                        vhost: "/", name: target, pattern: "", appliesTo: target, priority: priority,
+                        definition: ["max-length": 5]))
+            }
+            for type in ["classic", "quorum"] {
+                try await endpoint.declareQueue(vhost: "/", name: type, settings: QueueSettings(type: type))
+                #expect(try await endpoint.queue(vhost: "/", name: type).policy == "\(type)_queues")
+            }
+            #expect(try await endpoint.exchanges(ListRequest(vhost: "/")).items.allSatisfy { $0.policy == nil })
+        }
+    }
+
+    @Test("a delivery limit of -1 is none, and gives way to any other limit", arguments: Way.allCases)
+    func noDeliveryLimit(way: Way) async throws {
+        try await withEndpoint(way) { endpoint, _ in
+            let configuring = try #require(endpoint as? any Configuring)
+            func set(_ limit: Int, isOperator: Bool = false, expecting expected: Int?) async throws {
+                let policy = PolicyInfo(
+                    vhost: "/", name: "p", pattern: "", definition: ["delivery-limit": .integer(limit)])
+                if isOperator {
+                    try await configuring.set([.operatorPolicy(policy)])
+                } else {
+                    try await endpoint.setPolicy(policy)
+                }
+                try await eventually("the delivery limit \(expected ?? -1)") {
+                    try await endpoint.queue(vhost: "/", name: "q").deliveryLimit == expected ? true : nil
+                }
+            }
+            try await endpoint.declareQueue(vhost: "/", name: "q", settings: QueueSettings(type: "quorum"))
+            try await set(5, expecting: 5)
+            try await set(-1, expecting: nil)
+            try await set(3, isOperator: true, expecting: 3)
+            try await set(-1, isOperator: true, expecting: nil)
+            try await set(5, expecting: 5)
         }
     }
 
@@ -97,7 +140,8 @@ extension EndpointBehaviourTests {
                     Validation failed
 
                     no policy provided
-                    apply-to 'foo' unrecognised; should be 'queues', 'exchanges' or 'all'
+                    apply-to 'foo' unrecognised; should be one of: 'queues', 'classic_queues', 'quorum_queues', \
+                    'streams', 'exchanges', or 'all'
                     pattern should be regular expression but is invalid: {"missing )",1}
 
                     """)

@@ -11,7 +11,8 @@ extension PolicyInfo {
 
     private var targetProblem: String? {
         guard Policy.Target(rawValue: appliesTo) == nil else { return nil }
-        return "apply-to '\(appliesTo)' unrecognised; should be 'queues', 'exchanges' or 'all'"
+        return "apply-to '\(appliesTo)' unrecognised; should be one of: "
+            + "'queues', 'classic_queues', 'quorum_queues', 'streams', 'exchanges', or 'all'"
     }
 
     private var patternProblem: String? {
@@ -112,7 +113,8 @@ private struct PolicySetting {
         "queue-mode": choice("queue-mode value", ["default", "lazy"]),
         "queue-version": PolicySetting(noun: "queue-version value") { $0 == 1 || $0 == 2 },
         "overflow": choice("overflow value", ["drop-head", "reject-publish", "reject-publish-dlx"]),
-        "delivery-limit": number("delivery limit"),
+        // A negative number means no limit, since RabbitMQ 4.
+        "delivery-limit": number("delivery limit", from: .min),
         "max-age": text("max age"),
         "queue-leader-locator": choice(
             "queue leader locator value", ["client-local", "balanced", "random", "least-leaders"]),

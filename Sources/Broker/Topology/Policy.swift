@@ -6,6 +6,10 @@ struct Policy: Hashable, Sendable {
     /// The objects that a policy applies to.
     enum Target: String, Hashable, Sendable, CaseIterable {
         case queues, exchanges, all
+        // Since RabbitMQ 3.13. Warren has no streams: a policy for them is kept, and applies to nothing.
+        case classicQueues = "classic_queues"
+        case quorumQueues = "quorum_queues"
+        case streams
     }
 
     /// Unique in its vhost.
@@ -66,12 +70,16 @@ enum PolicySubject: Hashable, Sendable {
 
     /// Whether a policy is for objects of this kind.
     func takes(_ policy: Policy) -> Bool {
-        switch policy.appliesTo {
-        case .all: break
-        case .queues: if self == .exchange { return false }
-        case .exchanges: if self != .exchange { return false }
-        }
-        return !policy.definition.pairs.contains { unsupported.contains($0.name) }
+        let isTarget =
+            switch policy.appliesTo {
+            case .all: true
+            case .queues: self != .exchange
+            case .exchanges: self == .exchange
+            case .classicQueues: self == .classicQueue
+            case .quorumQueues: self == .quorumQueue
+            case .streams: false
+            }
+        return isTarget && !policy.definition.pairs.contains { unsupported.contains($0.name) }
     }
 }
 

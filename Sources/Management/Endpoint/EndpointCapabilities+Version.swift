@@ -47,8 +47,10 @@ extension EndpointCapabilities {
 
     /// What a policy can apply to. RabbitMQ distinguishes the types of queues since 3.13.
     public var policyTargets: [String] {
-        let types = product == .rabbitMQ && isAtLeast(3, 13) ? ["classic_queues", "quorum_queues", "streams"] : []
-        return ["queues", "exchanges", "all"] + types
+        let kinds = ["queues", "exchanges", "all"]
+        let types = ["classic_queues", "quorum_queues"]
+        if product == .warren { return kinds + types }
+        return product == .rabbitMQ && isAtLeast(3, 13) ? kinds + types + ["streams"] : kinds
     }
 
     /// The types of queues that can be declared, the usual one first.

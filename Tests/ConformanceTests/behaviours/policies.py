@@ -66,15 +66,16 @@ def refused(bench):
     path = path_of(bench, "policies", POLICY)
     outcome = [
         bench.api("PUT", path, {}), bench.api("PUT", path, {"pattern": "x"}),
-        put(bench, POLICY, "(", {}, apply_to="foo"), put(bench, POLICY, priority=None),
+        put(bench, POLICY, "(", {}), put(bench, POLICY, apply_to="foo")[0], put(bench, POLICY, priority=None),
         bench.api("PUT", path, {"pattern": 1, "definition": {"max-length": 1}})]
     return outcome + [bench.api("GET", path)]
 
 
+# One mistake each: which of two RabbitMQ names differs from start to start.
 DEFINITIONS = [
     {}, {"foo": 1, "bar": "b"}, {"message-ttl": -1}, {"message-ttl": 1.5}, {"message-ttl": "é"}, {"expires": 0},
     {"max-length": True}, {"max-length": None}, {"max-length-bytes": [1, "a<b&"]}, {"overflow": "x"},
-    {"overflow": {"a": {"b": []}}}, {"delivery-limit": -1}, {"dead-letter-exchange": 1},
+    {"overflow": {"a": {"b": []}}}, {"delivery-limit": "1"}, {"dead-letter-exchange": 1},
     {"dead-letter-routing-key": []}, {"dead-letter-strategy": "x"}, {"alternate-exchange": 2}, {"queue-mode": "x"},
     {"queue-version": 3}, {"queue-leader-locator": "x"}, {"queue-master-locator": "x"}, {"ha-mode": "x"},
     {"ha-mode": "exactly"}, {"ha-mode": "exactly", "ha-params": 0}, {"ha-mode": "exactly", "ha-params": "2"},
@@ -82,7 +83,6 @@ DEFINITIONS = [
     {"ha-mode": "nodes", "ha-params": 1}, {"ha-mode": "all", "ha-params": 1}, {"ha-params": 2},
     {"ha-mode": "all", "ha-sync-mode": "x"}, {"ha-mode": "all", "ha-sync-batch-size": 0},
     {"ha-mode": "all", "ha-promote-on-failure": "x"}, {"ha-mode": "all", "ha-promote-on-shutdown": "x"},
-    {"ha-mode": "all", "max-length": -1, "ha-sync-mode": "x"},
 ]
 
 
