@@ -124,6 +124,19 @@ struct DefinitionsTests {
         }
     }
 
+    @Test("an import skips a queue that a broker has named, and its bindings")
+    func serverNamed() async throws {
+        let body = """
+            {"queues": [{"name": "amq.gen-1"}, {"name": "amqp"}],
+             "bindings": [{"source": "amq.direct", "destination": "amq.gen-1", "destination_type": "queue"}]}
+            """
+        try await withBroker { served throws in
+            #expect(try await served.ask(.post, "definitions/%2F", body) == (204, ""))
+            let found = try await served.exported()
+            #expect(found.queues?.map(\.name) == ["amqp"] && found.bindings?.count == 0)
+        }
+    }
+
     @Test("only definitions hold a hash, and a user who is read and written back keeps the password")
     func secrets() async throws {
         try await withBroker { served throws in

@@ -64,6 +64,9 @@ struct DefinitionsImport {
     /// Whether an exchange of this name belongs to the broker.
     static func isReserved(_ name: String) -> Bool { name.isEmpty || name.hasPrefix("amq.") }
 
+    /// Whether a broker has named this queue for one client. An import skips it, as RabbitMQ's does.
+    private static func isServerNamed(_ queue: String) -> Bool { queue.hasPrefix("amq.") }
+
     // MARK: Settings
 
     private mutating func addSettings(of definitions: BrokerDefinitions, to copy: SettingsCopy) throws(EndpointError) {
@@ -149,9 +152,8 @@ struct DefinitionsImport {
 
     private mutating func add(queue: BrokerDefinitions.Declaration) throws(EndpointError) {
         let (name, vhost) = (queue.name, try vhost(queue.vhost, of: "queue '\(queue.name)'"))
-        guard vhosts[vhost]?.queues[name] == nil else { return }
+        guard !Self.isServerNamed(name), vhosts[vhost]?.queues[name] == nil else { return }
         let item = EmbeddedEndpoint.title(queue: name, vhost)
-        // Names that a broker has made up begin with "amq.", and are exported like any other.
         guard (1...255).contains(name.utf8.count) else { throw .refused(item, reason: "a name has 1 to 255 bytes") }
         var definition = QueueDefinition(
             isDurable: queue.durable, isAutoDelete: queue.autoDelete,
@@ -184,6 +186,8 @@ struct DefinitionsImport {
             if vhosts[vhost]?.exchanges[name] == nil { throw .notFound(EmbeddedEndpoint.title(exchange: name, vhost)) }
         case .queue(let name):
             guard let isExclusive = vhosts[vhost]?.queues[name] else {
+                // RabbitMQ fails here, and so refuses its own export (findings/definitions-bind-skipped-queue.sh).
+                if Self.isServerNamed(name) { return }
                 throw .notFound(EmbeddedEndpoint.title(queue: name, vhost))
             }
             if isExclusive { throw .refused(item, reason: ProtocolException.locked(name, vhost).explanation) }

@@ -93,7 +93,9 @@ def definitions_of_vhost(bench):
     path = f"/api/definitions/{bench.parameters.virtual_host}"
     plain = {"durable": True, "auto_delete": False, "arguments": {}}
     definitions = {
-        "queues": [{"name": "q", **plain, "arguments": {"x-max-length": 3}}, {"name": "t", **plain, "durable": False}],
+        "queues": [
+            {"name": "q", **plain, "arguments": {"x-max-length": 3}}, {"name": "t", **plain, "durable": False},
+            {"name": "amq.gen-skipped", **plain}],
         "exchanges": [{"name": "x", "type": "topic", "internal": True, **plain}, {"name": "amq.direct", "type": "direct", **plain}],
         "bindings": [
             {"source": "x", "destination": "q", "destination_type": "queue", "routing_key": "a.#", "arguments": {}},
