@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// After a kill and a restart Warren must have the same data as RabbitMQ.
-@Suite("restarts", .timeLimit(.minutes(10)))
+@Suite("restarts", .timeLimit(.minutes(60)))
 struct RestartTests {
     private static let script = Repository.root.appending(path: "Tests/ConformanceTests/restart.py").path
 
@@ -31,5 +31,33 @@ struct RestartTests {
         let settled = #"["1, redelivered", "2, redelivered", "3, redelivered", "last, redelivered"]"#
         #expect(ours.contains(#""default -> settled": "# + settled), "\(ours)")
         #expect(ours.contains(#""queues": ["durable", "settled", "purged"]"#), "\(ours)")
+    }
+
+    @Test("the virtual host / stays deleted, also when a client asks for it and after a kill", arguments: [1, 3])
+    func deletedDefaultVhost(nodes: Int) async throws {
+        func ask(_ broker: TestBroker, _ method: String, _ path: String) throws -> String {
+            let url = try #require(broker.managementURL)
+            return try Command.output(
+                ["curl", "-sSf", "--noproxy", "*", "-u", "guest:guest", "-X", method, "\(url)/api/\(path)"])
+        }
+        func expectOnlyShop(_ broker: TestBroker) throws {
+            #expect(throws: CommandFailed.self) { try Clients.declare("q", at: broker.uri) }
+            try Clients.declare("q", at: broker.uri.replacing("%2F", with: "shop"))
+            #expect(try ask(broker, "GET", "vhosts?columns=name") == #"[{"name":"shop"}]"#)
+        }
+        let folder = try TemporaryFolder()
+        let broker = try await TestBroker.warren(["--nodes", "\(nodes)"], data: folder.path)
+        try Clients.declare("old", durable: true, at: broker.uri)
+        _ = try ask(broker, "PUT", "vhosts/shop")
+        _ = try ask(broker, "DELETE", "vhosts/%2F")
+        try expectOnlyShop(broker)
+        try broker.kill()
+
+        let again = try await TestBroker.warren(["--nodes", "\(nodes)"], data: folder.path)
+        try expectOnlyShop(again)
+        _ = try ask(again, "PUT", "vhosts/%2F")
+        #expect(try ask(again, "GET", "queues/%2F") == "[]")
+        try Clients.declare("new", at: again.uri)
+        withExtendedLifetime(folder) { again.stop() }
     }
 }

@@ -13,9 +13,7 @@ extension EmbeddedEndpoint {
 
     /// Deletes a vhost with everything in it; connections that use it are closed.
     public func deleteVhost(name: String) async throws(EndpointError) {
-        let resource = "vhost '\(name)'"
-        if name == "/" { throw .refused(resource, reason: "the default vhost stays") }
-        try await change(.deleteVirtualHost(name: name), about: resource)
+        try await change(.deleteVirtualHost(name: name), about: "vhost '\(name)'")
     }
 
     func change(_ change: TopologyChange, about resource: String) async throws(EndpointError) {

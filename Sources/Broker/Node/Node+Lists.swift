@@ -14,14 +14,9 @@ extension Node {
     /// Connections from the oldest to the youngest.
     var sortedConnections: [Connection] { connections.values.sorted { $0.id < $1.id } }
 
-    /// The vhost of a connection until `connection.open` chooses one.
-    var defaultVirtualHost: VirtualHost {
-        if let host = virtualHosts["/"] { return host }
-        let host = VirtualHost(name: "/")
-        // A cluster member must not declare a vhost alone.
-        if cluster == nil { virtualHosts["/"] = host }
-        return host
-    }
+    /// The vhost of a connection until `connection.open` chooses one. If "/" is deleted, an empty one stands in that no
+    /// client can open.
+    var defaultVirtualHost: VirtualHost { virtualHosts["/"] ?? VirtualHost(name: "/") }
 
     /// The channel that the reference names; nil if it has been closed since.
     func channel(_ reference: ChannelReference) -> Channel? {
