@@ -113,7 +113,7 @@ extension Node {
             switch (new, old) {
             case (nil, nil): continue
             case (let new?, let old?):
-                if new.isSameHeader(as: old) { continue }
+                if new.isSameArgument(as: old) { continue }
                 texts = ("'\(new.plainText)'", "'\(old.plainText)'")
             default: texts = (describe(new), describe(old))
             }

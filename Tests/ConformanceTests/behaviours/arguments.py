@@ -1,8 +1,11 @@
 """Which arguments of queue.declare and basic.consume are taken, and which must be equal when a queue is declared again."""
 
+import struct
+
 from pika import spec
 
 from bench import behaviour, refusal
+from properties import table
 
 TEN_YEARS = 315_360_000_000
 QUORUM = {"x-queue-type": "quorum"}
@@ -88,6 +91,21 @@ def declared_again_without(bench):
     quorum = [{"x-max-in-memory-length": 5}, {"x-max-in-memory-bytes": 5}, {"x-single-active-consumer": True}]
     return [declare(bench, table, {}) for table in tables] + [
         declare(bench, {**QUORUM, **table}, QUORUM) for table in quorum]
+
+
+@behaviour
+def declared_again_with_another_type(bench):
+    """a queue with an x-message-ttl of 10 is declared again with 10 of any width or as a time stamp, but not with 10.0"""
+    queue = bench.queue()
+    bench.channel().queue_declare(queue, arguments={"x-message-ttl": 10})
+    found = {}
+    for kind, layout in [("b", ">b"), ("s", ">h"), ("l", ">q"), ("f", ">f"), ("d", ">d"), ("T", ">Q")]:
+        # pika cannot write all of these. The declaration ends with its table, here an empty one of four bytes.
+        head = b"".join(spec.Queue.Declare(queue=queue).encode())[:-4]
+        wire = bench.wire()
+        wire.send_raw_method(1, 50, 10, head + table([("x-message-ttl", kind.encode() + struct.pack(layout, 10))]))
+        found[kind] = wire.read()
+    return found
 
 
 @behaviour

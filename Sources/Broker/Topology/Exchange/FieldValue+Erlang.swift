@@ -62,6 +62,18 @@ extension FieldValue {
         }
     }
 
+    /// Whether a declaration repeats an argument: as for headers, except that 10.0 is not 10.
+    func isSameArgument(as other: FieldValue) -> Bool {
+        isFloatingPoint == other.isFloatingPoint && isSameHeader(as: other)
+    }
+
+    private var isFloatingPoint: Bool {
+        switch self {
+        case .float, .double: true
+        default: false
+        }
+    }
+
     /// Numbers of all types, exact where they are whole.
     private var comparable: ComparableNumber? {
         switch self {
