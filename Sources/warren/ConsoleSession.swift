@@ -64,9 +64,10 @@ struct ConsoleSession {
         return try outcome.get()
     }
 
-    func snapshot(at size: Size, panel: Panel) async throws -> Snapshot {
+    func snapshot(at size: Size, panel: Panel, watching: Duration = .zero) async throws -> Snapshot {
         do {
-            return try await Snapshot.take(from: broker.endpoints, settings: broker.settings, size: size, panel: panel)
+            return try await Snapshot.take(
+                from: broker.endpoints, settings: broker.settings, size: size, panel: panel, watching: watching)
         } catch {
             throw error.failure
         }

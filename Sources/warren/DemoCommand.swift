@@ -4,6 +4,8 @@ import ArgumentParser
 import Broker
 import Console
 import Drills
+import Management
+import Terminal
 
 /// `warren demo`: the console on a throw-away broker with traffic.
 struct DemoCommand: AsyncParsableCommand, ConsoleHost {
@@ -11,7 +13,8 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         commandName: "demo",
         abstract: "Open the console on a throw-away cluster with a live sample workload.",
         discussion: """
-            There are three nodes, and they may be crashed, paused and cut off, unless --nodes says otherwise.
+            There are three nodes, and they may be crashed, paused and cut off, unless --nodes says otherwise. \
+            Without a terminal the demo runs for a few seconds, prints its overview and exits.
             """)
 
     @OptionGroup(title: "The broker") var broker: BrokerOptions
@@ -38,10 +41,35 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         let embedded = ConsoleBroker(
             endpoints: [endpoint], settings: settings, interval: display.interval ?? .seconds(1),
             mover: try running.mover(), drills: try running.drills())
-        let end = await Result(ConsoleSession(broker: embedded, display: display).run)
+        let session = ConsoleSession(broker: embedded, display: display)
+        let end = await Result {
+            if Screen.isAvailable { try await session.run() } else { try await Self.printOverview(session, workload) }
+        }
         traffic.cancel()
         await traffic.value
         try await running.stop()
         try end.get()
+    }
+
+    /// How long the demo watches its traffic without a terminal.
+    private static let watching = Duration.seconds(6)
+    /// How long the first message may take on a busy machine.
+    private static let maxStart = Duration.seconds(120)
+
+    /// Waits for the traffic to begin, watches it and prints the overview. A signal ends the wait, so that the caller can
+    /// remove the cluster's directory.
+    private static func printOverview(_ session: ConsoleSession, _ workload: DemoWorkload) async throws {
+        let text = try await StopSignals.run(cleaningUpWithin: .seconds(10), else: "the demo's directory stays") {
+            let deadline = ContinuousClock.now + maxStart
+            while workload.counts.confirmed == 0 {
+                guard ContinuousClock.now < deadline else {
+                    throw Failure("the demo's broker has confirmed no message in \(maxStart)", .unavailable)
+                }
+                try await Task.sleep(for: .milliseconds(50))
+            }
+            return try await session.snapshot(at: Size(columns: 100, rows: 30), panel: .overview, watching: watching)
+                .text
+        }
+        print(text)
     }
 }

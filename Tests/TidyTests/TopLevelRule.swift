@@ -2,7 +2,7 @@
 enum TopLevelRule {
     private static let allowed: Set<String> = [
         "Benchmarks", "LICENSE", "Package.swift", "README.md", "Sources", "Tests", "findings",
-        "themes",
+        "run", "themes",
     ]
 
     /// Names that do not belong there; hidden files always do.

@@ -9,14 +9,15 @@ public struct Snapshot: Sendable {
     /// The panel as text, lines without blanks at their ends.
     public let text: String
 
-    /// Asks the endpoints once and draws a panel at a size. The first endpoint that answers is used.
+    /// Asks the endpoints and draws a panel at a size. The first endpoint that answers is used. With `watching` they are
+    /// asked for so long, so that the panel has a history.
     ///
     /// Throws the endpoint's error if none answers, or if it refuses the user or the data that the panel is about.
     /// Throws ``EndpointError/timedOut(_:after:)`` if the answers do not come in time. If other data is refused, the
     /// text shows that.
     public static func take(
         from endpoints: [PollingClient.Endpoint], settings: ConsoleSettings, size: Size,
-        panel: Panel = .queues, timeout: Duration = .seconds(15)
+        panel: Panel = .queues, watching: Duration = .zero, timeout: Duration = .seconds(15)
     ) async throws(EndpointError) -> Snapshot {
         let (states, publish) = AsyncStream.makeStream(of: MonitorState.self)
         let visible = panel.resources
@@ -25,10 +26,11 @@ public struct Snapshot: Sendable {
         {
             publish.yield($0)
         }
+        let start = client.now
         let polling = Task { await client.run() }
         let clock = Task {
             // If this task is cancelled, the answers have arrived: there is nothing to end.
-            guard (try? await Task.sleep(for: timeout)) != nil else { return }
+            guard (try? await Task.sleep(for: watching + timeout)) != nil else { return }
             publish.finish()
         }
         defer {
@@ -40,7 +42,7 @@ public struct Snapshot: Sendable {
             case .unreachable(let error), .refused(let error): throw error
             case .connecting, .live, .stale: break
             }
-            if state.isComplete(for: visible) {
+            if state.isComplete(for: visible), client.now - start >= watching {
                 if let error = panel.refusal(state) { throw error }
                 return Snapshot(monitor: state, text: text(of: state, settings: settings, size: size, panel: panel))
             }
