@@ -9,10 +9,19 @@ internal import Management
 
 /// `/api/nodes`, and what a node is able to do.
 extension ManagementAPI {
-    func nodes(_ request: APIRequest) async throws -> APIReply { try .json(withProcess(try await endpoint.nodes())) }
+    func nodes(_ request: APIRequest) async throws -> APIReply {
+        try .json(withProcess(try await endpoint.nodes()).map(ServedNode.init))
+    }
 
     func node(_ request: APIRequest) async throws -> APIReply {
-        try .json(withProcess([try await node(named: try request.parameter("name"))])[0])
+        try .json(ServedNode(node: withProcess([try await node(named: try request.parameter("name"))])[0]))
+    }
+
+    /// Only the total: the parts that RabbitMQ names are Erlang's. A node that is down has no figure, but still gets 200,
+    /// because Telegraf would otherwise not record that it is down.
+    func memory(_ request: APIRequest) async throws -> APIReply {
+        let used = try await node(named: try request.parameter("name")).memUsed
+        return try .json(used.map { ["memory": ["total": ["allocated": $0]]] } ?? [:])
     }
 
     /// A node; throws 404 if there is none. Nagios' checks can only ask for "rabbit@HOST", so that name stands for the
@@ -69,6 +78,31 @@ extension ManagementAPI {
         return .done
     }
 
-    /// The extensions of RabbitMQ's web pages. Warren has no web pages.
-    func extensions(_ request: APIRequest) async throws -> APIReply { try .json([JSONValue]()) }
+    /// The list of objects that Warren never has: extensions of web pages, federation links.
+    func emptyList(_ request: APIRequest) async throws -> APIReply { try .json([JSONValue]()) }
+}
+
+/// A node with the fields without which `rabbitmqadmin` 2 refuses the whole list. API.md names the constants.
+private struct ServedNode: Encodable {
+    let node: NodeInfo
+
+    private enum CodingKeys: String, CodingKey {
+        case processLimit = "proc_total"
+        case ratesMode = "rates_mode"
+        case plugins = "enabled_plugins"
+    }
+
+    func encode(to encoder: any Encoder) throws {
+        guard node.running == true else { return try node.encode(to: encoder) }
+        var node = node
+        node.runQueue = node.runQueue ?? 0
+        node.beingDrained = node.beingDrained ?? false
+        // A node without a disk has no limit.
+        node.diskFreeLimit = node.diskFreeLimit ?? 0
+        try node.encode(to: encoder)
+        var fields = encoder.container(keyedBy: CodingKeys.self)
+        try fields.encode(0, forKey: .processLimit)
+        try fields.encode("basic", forKey: .ratesMode)
+        try fields.encode([String](), forKey: .plugins)
+    }
 }

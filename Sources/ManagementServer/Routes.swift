@@ -6,9 +6,11 @@ extension ManagementAPI {
         Route(.get, "/api/whoami", whoAmI),
         Route(.get, "/api/nodes", nodes, needs: .monitoring),
         Route(.get, "/api/nodes/:name", node, needs: .monitoring),
+        Route(.get, "/api/nodes/:name/memory", memory, needs: .monitoring),
         Route(.get, "/api/feature-flags", featureFlags, needs: .monitoring),
         Route(.put, "/api/feature-flags/:name/enable", enableFeatureFlag, needs: .administrator),
-        Route(.get, "/api/extensions", extensions),
+        Route(.get, "/api/extensions", emptyList),
+        Route(.get, "/api/federation-links", emptyList, needs: .monitoring),
 
         Route(.get, "/api/vhosts", vhosts),
         Route(.get, "/api/vhosts/:vhost", vhost, needs: .administrator),

@@ -1,3 +1,4 @@
+import AMQP
 import AMQPClient
 import AMQPServer
 import Broker
@@ -8,7 +9,7 @@ import Testing
 
 @testable import ManagementServer
 
-@Suite("Metrics for Prometheus, and the figures of nodes and queues", .timeLimit(.minutes(2)))
+@Suite("Metrics for Prometheus, and the figures of nodes and queues", .timeLimit(.minutes(10)))
 struct MetricsTests {
     /// The values by name and labels. Checks that each line has its type before it, and comes once.
     private func scrape(_ endpoint: any ServedEndpoint, _ path: String) async throws -> [String: Double] {
@@ -57,6 +58,7 @@ struct MetricsTests {
         let each = try await scrape(broker.endpoint, "/metrics/per-object")
         #expect(each[#"rabbitmq_queue_messages{vhost="/",queue="a\"\\"}"#] == 1)
         #expect(each[#"rabbitmq_raft_log_commit_index{vhost="v",queue="b"}"#] ?? 0 > 0)
+        #expect(each[#"rabbitmq_raft_term{vhost="v",queue="b"}"#] ?? 0 > 0)
 
         let query = "family=queue_consumer_count&family=none&family=queue_coarse_metrics&vhost=v&vhost=none"
         let detailed = try await scrape(broker.endpoint, "/metrics/detailed?" + query)
@@ -89,6 +91,68 @@ struct MetricsTests {
         try await broker.stop()
     }
 
+    @Test("Grafana's panels of publishers, of routed and of unconfirmed messages have figures that outlast the client")
+    func dashboard() async throws {
+        let broker = try await RunningBroker.start(port: 0)
+        func counts() async throws -> [Double?] {
+            let values = try await scrape(broker.endpoint, "/metrics")
+            return [
+                "publishers", "messages_received_confirm_total", "messages_confirmed_total", "messages_routed_total",
+            ]
+            .map { values[#"rabbitmq_global_\#($0){protocol="amqp091"}"#] }
+        }
+        let connection = try await ClientConnection.open(try AMQPURI("amqp://\(try #require(broker.amqpAddress))"))
+        let (plain, confirming) = (try await connection.openChannel(), try await connection.openChannel())
+        try await plain.call(ExchangeDeclare(exchange: "x", type: "fanout"))
+        for queue in ["a", "b"] {
+            try await plain.call(QueueDeclare(queue: queue))
+            try await plain.call(QueueBind(queue: queue, exchange: "x"))
+        }
+        try await confirming.call(ConfirmSelect())
+        #expect(try await counts() == [0, 0, 0, 0])
+        for channel in [plain, confirming, confirming] {
+            channel.onLoop { channel in
+                [UInt8]().withUnsafeBytes { channel.publish(PublishTemplate(exchange: "x", routingKey: ""), body: $0) }
+            }
+        }
+        try await eventually("the publishes") { try await counts() == [2, 2, 2, 6] ? true : nil }
+        try await plain.call(ExchangeDelete(exchange: "x"))
+        await connection.close()
+        try await eventually("the publishers to be gone") { try await counts() == [0, 2, 2, 6] ? true : nil }
+        try await broker.endpoint.deleteVhost(name: "/")
+        #expect(try await counts() == [0, 2, 2, 6])
+        try await broker.stop()
+    }
+
+    /// Queues declared, created and deleted.
+    private func churn(of endpoints: [EmbeddedEndpoint]) async throws -> [Double] {
+        var sums = [0.0, 0, 0]
+        for endpoint in endpoints {
+            let values = try await scrape(endpoint, "/metrics")
+            for (place, word) in ["declared", "created", "deleted"].enumerated() {
+                sums[place] += try #require(values["rabbitmq_queues_\(word)_total"])
+            }
+        }
+        return sums
+    }
+
+    @Test("queues that are declared, created and deleted count once, and not again after a restart")
+    func queueChurn() async throws {
+        let folder = try TemporaryFolder()
+        let broker = try await RunningBroker.start(data: DataOptions(path: folder.path))
+        let connection = try await ClientConnection.open(try AMQPURI("amqp://\(try #require(broker.amqpAddress))"))
+        let channel = try await connection.openChannel()
+        for queue in ["a", "a", "b"] { try await channel.call(QueueDeclare(queue: queue, durable: true)) }
+        try await channel.call(QueueDelete(queue: "b"))
+        #expect(try await churn(of: [broker.endpoint]) == [3, 2, 1])
+        await connection.close()
+        try await broker.stop()
+        let again = try await RunningBroker.start(port: nil, data: DataOptions(path: folder.path))
+        #expect(try await churn(of: [again.endpoint]) == [0, 0, 0])
+        try await again.stop()
+        withExtendedLifetime(folder) {}
+    }
+
     @Test("each queue of a cluster counts on one node")
     func cluster() async throws {
         let cluster = try await RunningCluster.start(ClusterOptions())
@@ -101,6 +165,7 @@ struct MetricsTests {
             sums[1] += try #require(values["rabbitmq_queue_messages"])
         }
         #expect(sums == [2, 3])
+        #expect(try await churn(of: (1...3).map { cluster.endpoint(of: $0) }).dropFirst() == [2, 0])
         try await cluster.stop()
     }
 
@@ -135,6 +200,20 @@ struct MetricsTests {
         let (used, sockets, files) = try (#require(node.fdUsed), #require(node.socketsTotal), #require(node.fdTotal))
         #expect(node.name == "warren1@localhost" && 3 < used && used < sockets && sockets < files)
         #expect(node.processID == String(ProcessInfo.processInfo.processIdentifier))
+        try await broker.stop()
+    }
+
+    @Test("every path that Telegraf asks for answers, and the node's memory has a total")
+    func telegraf() async throws {
+        let broker = try await RunningBroker.start(port: nil)
+        let api = ManagementAPI(endpoint: broker.endpoint)
+        for path in ["overview", "nodes", "queues", "exchanges", "federation-links"] {
+            #expect(try await api.reply(to: .get, "/api/" + path).status == 200, "\(path)")
+        }
+        let reply = try await api.reply(to: .get, "/api/nodes/warren1@localhost/memory")
+        let found = try JSONDecoder().decode([String: [String: [String: Int]]].self, from: Data(reply.body))
+        #expect(found["memory"]?["total"]?["allocated"] != nil)
+        #expect(try await api.reply(to: .get, "/api/nodes/none/memory").status == 404)
         try await broker.stop()
     }
 

@@ -427,6 +427,7 @@ final class Channel {
         guard phase != .ended else { return }
         release()
         phase = .ended
+        if !connection.isRelay { node.totals.publishedWithConfirm &+= confirms.lastPublished }
         if let sending { node.store.release(sending.record) }
         sending = nil
         connection.sendingBodies.removeAll { $0 === self }

@@ -19,8 +19,7 @@ extension EmbeddedEndpoint: NodeInspecting {
             var figures = NodeFigures(overview: node.overview(QueueSums()), node: node.nodeInfo())
             figures.overview.queueTotals = QueueTotals()
             (figures.overview.objectTotals.queues, figures.overview.objectTotals.consumers) = (nil, nil)
-            figures.connectionsOpened = node.connectionsOpened
-            figures.channelsOpened = node.channelsOpened
+            node.addTotals(to: &figures)
             guard ofQueues else { return reply(figures) }
             figures.queues.reserveCapacity(node.queueList.slots.count)
             node.visitQueues({ node.add($0, to: &figures) }, finished: { reply(figures) })

@@ -25,6 +25,7 @@ extension Node {
     var requestCount: Int { requests.count }
 
     func submit(_ request: Request, from origin: Origin, in host: VirtualHost) {
+        if case .declareQueue = request, !isRelayed(origin) { totals.queuesDeclared += 1 }
         submit(PendingRequest(request: request, origin: origin, virtualHost: host))
     }
 

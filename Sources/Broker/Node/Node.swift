@@ -80,6 +80,7 @@ public final class Node {
     /// Connections and channels of clients since the start, without relays.
     var connectionsOpened = 0
     var channelsOpened = 0
+    var totals = NodeTotals()
 
     // Work for the next tick.
     @exclusivity(unchecked) private var scheduled: [Queue] = []
@@ -206,6 +207,7 @@ public final class Node {
     func register(_ queue: Queue) {
         queuesByID[queue.id] = queue
         queueList.append(queue)
+        if countsChurn(of: queue) { totals.queuesCreated += 1 }
         recorder?.declared(queue.id, vhost: queue.virtualHost.name, name: queue.name)
         if let quorum = queue.quorum { return add(quorum) }
         guard let classic = queue.classic else { return }
@@ -222,6 +224,7 @@ public final class Node {
 
     /// Takes a deleted queue out of service; returns how many ready messages it had.
     func retire(_ queue: Queue) -> Int {
+        if countsChurn(of: queue) { totals.queuesDeleted += 1 }
         queue.isDeleted = true
         queuesByID[queue.id] = nil
         if let owner = queue.settings.exclusiveOwner { exclusiveQueues[owner]?.removeAll { $0 == queue.id } }

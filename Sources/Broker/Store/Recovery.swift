@@ -296,7 +296,7 @@ private final class Recovery {
         }
         summary.queues = node.queueList.count
         // The statistics must not count what was restored.
-        node.counters = MessageCounters()
+        (node.counters, node.totals) = (MessageCounters(), NodeTotals())
     }
 
     /// A member of a cluster restores its messages when its metadata has caught up with the others'. Until then they
@@ -319,7 +319,7 @@ private final class Recovery {
             cluster.metadata.catchUp()
         }
         summary.queues = node.queueList.count
-        node.counters = MessageCounters()
+        (node.counters, node.totals) = (MessageCounters(), NodeTotals())
     }
 }
 

@@ -48,6 +48,7 @@ extension Node {
     /// Removes the name and closes its connections at once. The queues are deleted in slices.
     private func deleteVirtualHost(_ host: VirtualHost) throws(ProtocolException) -> Answer {
         virtualHosts[host.name] = nil
+        totals.routed &+= host.routed
         isTracing = virtualHosts.values.contains(where: \.isTracing)  // order-free: whether there is any
         topologyVersion += 1
         for connection in sortedConnections where connection.virtualHost === host && connection.phase == .open {

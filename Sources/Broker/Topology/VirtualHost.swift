@@ -39,6 +39,12 @@ final class VirtualHost {
     /// Breaks the references between the vhost and its queues when the node ends.
     func dissolve() { queuesByName.removeAll() }
 
+    /// Copies of messages that its exchanges have sent to queues, the deleted exchanges too.
+    var routed: UInt64 {
+        exchanges.values.reduce(routedByDeleted) { $0 &+ $1.counters.publishOut }  // order-free: a sum
+    }
+    private var routedByDeleted: UInt64 = 0
+
     // MARK: Bindings
 
     /// Adds a binding, unless an identical one exists. Returns whether it is new.
@@ -75,6 +81,7 @@ final class VirtualHost {
         while let exchange = going.popLast() {
             guard exchanges[exchange.name] === exchange else { continue }
             exchanges[exchange.name] = nil
+            routedByDeleted &+= exchange.counters.publishOut
             if exchange.settings.isDurable { gone.append(exchange.name) }
             var seen: Set<Destination> = []
             for binding in exchange.bindings where seen.insert(binding.destination).inserted {

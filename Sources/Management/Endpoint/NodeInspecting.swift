@@ -62,6 +62,18 @@ public struct NodeFigures: Sendable {
     public var connectionsOpened = 0
     /// Channels that clients have opened since the node started.
     public var channelsOpened = 0
+    /// Declarations of queues that the node has received since it started, also of queues that exist.
+    public var queuesDeclared = 0
+    /// Queues that were created since the node started.
+    public var queuesCreated = 0
+    /// Queues that were deleted since the node started.
+    public var queuesDeleted = 0
+    /// Open channels that have published.
+    public var publishers = 0
+    /// Messages published in confirm mode since the node started.
+    public var publishedWithConfirm = 0
+    /// Copies of messages that the node has routed to queues since it started.
+    public var routed = 0
     /// The queues that live on the node, or that it leads.
     public var queues: [Queue] = []
     /// Its members of quorum queues, followers too.

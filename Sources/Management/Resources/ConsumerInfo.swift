@@ -14,6 +14,10 @@ public struct ConsumerInfo: Hashable, Sendable, Codable {
     public var active: Bool?
     /// "up", "waiting", "suspected_down" …
     public var activityStatus: String?
+    /// The arguments of its `basic.consume`.
+    public var arguments: [String: JSONValue]?
+    /// How long it may hold a delivery without an acknowledgement, milliseconds. Warren sends 0 for no limit.
+    public var consumerTimeout: Int?
     /// The channel it is on; `nil` where the broker does not know it.
     public var channelDetails: ChannelDetails?
 
@@ -21,7 +25,8 @@ public struct ConsumerInfo: Hashable, Sendable, Codable {
     public init(consumerTag: String) { self.consumerTag = consumerTag }
 
     enum CodingKeys: String, CodingKey {
-        case exclusive, active, queue
+        case exclusive, active, queue, arguments
+        case consumerTimeout = "consumer_timeout"
         case consumerTag = "consumer_tag"
         case prefetchCount = "prefetch_count"
         case ackRequired = "ack_required"
@@ -39,6 +44,8 @@ public struct ConsumerInfo: Hashable, Sendable, Codable {
         exclusive = container.lenient(.exclusive)
         active = container.lenient(.active)
         activityStatus = container.text(.activityStatus)
+        arguments = container.lenient(.arguments)
+        consumerTimeout = container.count(.consumerTimeout)
         channelDetails = container.lenient(.channelDetails)
     }
 }

@@ -17,6 +17,9 @@ enum MetricFamilies {
                 Metric("channels_closed_total", "Channels closed") { figures in
                     figures.overview.objectTotals.channels.map { figures.channelsOpened - $0 }
                 },
+                Metric("queues_declared_total", "Declarations of queues") { $0.queuesDeclared },
+                Metric("queues_created_total", "Queues created") { $0.queuesCreated },
+                Metric("queues_deleted_total", "Queues deleted") { $0.queuesDeleted },
             ]
         ),
         (
@@ -58,15 +61,22 @@ enum MetricFamilies {
 
     /// Counts since the node started: they do not fall when a channel closes.
     static let global: [Metric<NodeFigures>] =
-        [Metric("global_consumers", "Consumers of the node's clients", consumers)]
+        onlyGlobal
         + messageCounts.map { count in
             Metric("global_messages_\(count.global)_total", count.help) { count.value($0.overview.messageStats)?.value }
         }
-        + [
-            Metric("global_messages_delivered_total", "Messages delivered in any way") {
-                $0.overview.messageStats.deliverGet?.value
-            }
-        ]
+
+    private static let onlyGlobal: [Metric<NodeFigures>] = [
+        Metric("global_consumers", "Consumers of the node's clients", consumers),
+        Metric("global_publishers", "Open channels that have published") { $0.publishers },
+        Metric("global_messages_received_confirm_total", "Messages published in confirm mode") {
+            $0.publishedWithConfirm
+        },
+        Metric("global_messages_routed_total", "Copies of messages routed to queues") { $0.routed },
+        Metric("global_messages_delivered_total", "Messages delivered in any way") {
+            $0.overview.messageStats.deliverGet?.value
+        },
+    ]
 
     private static let consumers: @Sendable (NodeFigures) -> Int? = {
         $0.channels.reduce(0) { $0 + ($1.consumerCount ?? 0) }
@@ -117,6 +127,12 @@ enum MetricFamilies {
                 Metric("raft_log_last_applied_index", "Last entry that is applied") { $0.status.lastApplied },
                 Metric("raft_log_commit_index", "Last entry that is committed") { $0.status.commitIndex },
                 Metric("raft_log_last_written_index", "Last entry on the disk") { $0.status.lastWritten },
+                // The names of RabbitMQ 4.3, which its dashboards read.
+                Metric("raft_term", "Raft term") { $0.status.term },
+                Metric("raft_snapshot_index", "Last entry in the snapshot") { $0.status.snapshotIndex },
+                Metric("raft_last_applied", "Last entry that is applied") { $0.status.lastApplied },
+                Metric("raft_commit_index", "Last entry that is committed") { $0.status.commitIndex },
+                Metric("raft_last_written_index", "Last entry on the disk") { $0.status.lastWritten },
             ]
         )
     ]

@@ -2,6 +2,7 @@
 
     rabbitmq_release.py install VERSION …    what is missing, into .build/rabbitmq/VERSION
     rabbitmq_release.py find VERSION …       those that are here, one line each: VERSION FOLDER
+    rabbitmq_release.py run VERSION NAME …   a program that came with the release, such as 4.3's rabbitmqadmin
 
 Each Debian release has one RabbitMQ. Its packages are unpacked into a folder and not installed, so that no root, no
 container and no service is needed, and several releases stand side by side on any Linux with apt. Other folders that
@@ -11,6 +12,7 @@ it has the version.
 
 import glob
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -48,17 +50,20 @@ class Release:
             raise Missing(f"{self.folder} has no {patterns[0]}")
         return found[0]
 
-    def write_launchers(self, folder):
-        """Writes `erl` and what it starts: each runs the release's program with the release's own C library, since that
-        of the machine may be older."""
-        os.makedirs(folder, exist_ok=True)
+    def command(self, program):
+        """The words that run a program with the release's own C library, since that of the machine may be older."""
         loader = self.one("lib/*/ld-linux-*.so.*", "usr/lib/*/ld-linux-*.so.*")
         libraries = ":".join(glob.glob(os.path.join(self.folder, "lib/*-linux-gnu"))
                              + glob.glob(os.path.join(self.folder, "usr/lib/*-linux-gnu")))
+        return [loader, "--library-path", libraries, program]
+
+    def write_launchers(self, folder):
+        """Writes `erl` and what it starts."""
+        os.makedirs(folder, exist_ok=True)
         erlang = os.path.join(self.folder, "usr/lib/erlang")
         runtime = self.one("usr/lib/erlang/erts-*/bin")
         scripts = {
-            program: f'exec "{loader}" --library-path "{libraries}" "{runtime}/{program}" "$@"' for program in PROGRAMS}
+            program: f'exec {shlex.join(self.command(os.path.join(runtime, program)))} "$@"' for program in PROGRAMS}
         scripts["erl"] = (
             f'export ROOTDIR="{erlang}" BINDIR="{folder}" EMU=beam PROGNAME=erl\nexec "{folder}/erlexec" "$@"')
         for name, script in scripts.items():
@@ -113,6 +118,11 @@ def run(command, version):
 
 def main():
     verb, versions = (sys.argv[1], sys.argv[2:]) if len(sys.argv) > 2 else (None, [])
+    if verb == "run" and len(versions) > 1:
+        version, name, *arguments = versions
+        release = Release(version)
+        command = release.command(release.one(f"usr/bin/{name}")) + arguments
+        os.execv(command[0], command)
     if verb not in ("install", "find") or not set(versions) <= set(RELEASES):
         sys.exit(__doc__)
     missing = False

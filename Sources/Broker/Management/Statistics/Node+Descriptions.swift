@@ -138,6 +138,8 @@ extension Node {
         info.prefetchCount = consumer.prefetch
         info.ackRequired = !consumer.isAutomaticAck
         info.exclusive = consumer.isExclusive
+        info.arguments = consumer.arguments.json
+        info.consumerTimeout = Int(clamping: configuration.deliveryAckTimeout ?? 0)
         info.describeActivity(isActive(consumer), of: queue)
         info.channelDetails = details(of: channel)
         return info
