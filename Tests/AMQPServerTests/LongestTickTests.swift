@@ -143,7 +143,7 @@ extension OneAtATime {
 
         /// Waits until the last slice of the purge has freed the memory.
         private func settled(_ broker: RunningBroker) async throws {
-            let deadline = ContinuousClock.now.advanced(by: .seconds(20))
+            let deadline = ContinuousClock.now.advanced(by: .seconds(90))
             while let used = try await broker.endpoint.nodes().first?.memUsed, used > 64 << 20 {
                 try #require(ContinuousClock.now < deadline, "memory was not given back: \(used) bytes")
             }

@@ -7,7 +7,7 @@ import Testing
     import Glibc
 #endif
 
-@Suite("Stopping a broker", .timeLimit(.minutes(1)))
+@Suite("Stopping a broker", .timeLimit(.minutes(10)))
 struct StoppingTests {
     @Test("a broker stops with clients connected, and they see it")
     func clientsConnected() async throws {

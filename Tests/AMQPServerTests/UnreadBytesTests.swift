@@ -9,7 +9,7 @@ import Testing
     import Glibc
 #endif
 
-@Suite("A client that does not read", .timeLimit(.minutes(2)))
+@Suite("A client that does not read", .timeLimit(.minutes(10)))
 struct UnreadBytesTests {
     @Test("what its socket cannot send counts as memory of its connection")
     func counted() async throws {

@@ -1,5 +1,6 @@
 import Foundation
 import Management
+import TestSupport
 import Testing
 
 @testable import Audit
@@ -173,7 +174,7 @@ struct ReportTests {
                     BindingInfo(vhost: "/", source: "x", destination: queue.name, routingKey: $0)
                 }
             }
-            return (0..<3).map { _ in ContinuousClock().measure { #expect(AuditReport(survey).grades.count == count) } }
+            return (0..<3).map { _ in processorTime { #expect(AuditReport(survey).grades.count == count) } }
                 .min() ?? .zero
         }
         #expect(time(2000) < time(200) * 50)

@@ -5,7 +5,7 @@ import TestSupport
 actor BehaviourRunner {
     private static let workersPerBroker = 2
     /// Longer than the script's own timeout, which has the better error message.
-    private static let answerDeadline = Duration.seconds(90)
+    private static let answerDeadline = Duration.seconds(360)
 
     /// Which broker it is, for messages.
     private let product: String

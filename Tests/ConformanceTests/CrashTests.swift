@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// The built program, killed with SIGKILL at random moments under load. `WARREN_CRASH_ROUNDS=100` for a long run.
-@Suite("crashes", .timeLimit(.minutes(30)))
+@Suite("crashes", .timeLimit(.minutes(60)))
 struct CrashTests {
     private static let script = Repository.root.appending(path: "Tests/ConformanceTests/crash.py").path
     private static let rounds = ProcessInfo.processInfo.environment["WARREN_CRASH_ROUNDS"]

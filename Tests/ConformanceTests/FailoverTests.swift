@@ -4,7 +4,7 @@ import Testing
 
 /// The built program as a cluster of three nodes. Its leader fails under the load of pika clients.
 /// `WARREN_FAILOVER_ROUNDS=50` for figures.
-@Suite("failovers", .serialized, .timeLimit(.minutes(30)))
+@Suite("failovers", .serialized, .timeLimit(.minutes(60)))
 struct FailoverTests {
     private static let script = Repository.root.appending(path: "Tests/ConformanceTests/failover.py").path
     private static let rounds = ProcessInfo.processInfo.environment["WARREN_FAILOVER_ROUNDS"]

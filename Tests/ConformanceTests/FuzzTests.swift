@@ -4,7 +4,7 @@ import Testing
 
 /// Random sequences of AMQP methods on both brokers of the conformance suite. The seeds are fixed here, so that a run
 /// fails only because of a change; Tests/README.md has the long run with new seeds.
-@Suite("random sequences on RabbitMQ and on Warren", .serialized, .timeLimit(.minutes(15)))
+@Suite("random sequences on RabbitMQ and on Warren", .serialized, .timeLimit(.minutes(60)))
 struct FuzzTests {
     private static let script = Repository.root.appending(path: "Tests/ConformanceTests/behaviours/fuzz.py").path
 

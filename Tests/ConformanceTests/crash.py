@@ -5,16 +5,15 @@
 With --power-loss the broker loses with its memory whatever it has not synced, as with its power; of so many of a hundred
 unsynced writes a part, or the whole without those before it, is on the disk all the same (see powerloss.c; Linux).
 After each restart everything that is left is read. Of what was confirmed nothing may be missing: it was acknowledged by
-its consumer or is there. What was acknowledged half a second before the end may not return. What is there is in the order
+its consumer or is there. What was acknowledged before a commit began may not return. What is there is in the order
 of its publishing. Prints one line a round and fails with the seed, which
 draws the same moments again; what the clients and the disk make of them differs from run to run.
 """
-import argparse, os, random, re, shutil, subprocess, sys, tempfile, threading, time
+import argparse, os, random, re, shutil, subprocess, sys, tempfile, threading
 
 import pika
 
 PERSISTENT = pika.BasicProperties(delivery_mode=2)
-SURELY_SYNCED = 0.5
 
 
 class PowerLoss:
@@ -56,7 +55,9 @@ class Round:
     def __init__(self, broker, first):
         self.broker = broker
         self.next = first
-        self.confirmed, self.acknowledged = set(), {}
+        self.confirmed, self.acknowledged = set(), []
+        # How many of the acks the broker has read, and how many of these a later commit has taken to the disk.
+        self.acks_read = self.acks_synced = 0
         self.transactions = {}
         self.begun = threading.Event()
 
@@ -76,8 +77,10 @@ class Round:
         for method, _, body in channel.consume("crash"):
             # Some are held, so that there is something left.
             if random.random() < 0.7:
+                self.acknowledged.append(int(body))
                 channel.basic_ack(method.delivery_tag)
-                self.acknowledged[int(body)] = time.monotonic()
+                channel.basic_qos(prefetch_count=20)  # Its answer comes after the ack is read.
+                self.acks_read = len(self.acknowledged)
             elif random.random() < 0.2:
                 threading.Event().wait(0.01)
 
@@ -87,10 +90,12 @@ class Round:
         channel.tx_select()
         number = 0
         while True:
+            acks_read = self.acks_read
             for queue in ("left", "right"):
                 channel.basic_publish("", queue, str(number).encode(), PERSISTENT)
             channel.tx_commit()
             self.transactions[number] = True
+            self.acks_synced = acks_read
             number += 1
 
     def run(self, seconds):
@@ -108,10 +113,9 @@ class Round:
         if not self.begun.wait(60):
             sys.exit("no publish was confirmed within a minute")
         threading.Event().wait(seconds)
-        self.killed = time.monotonic()
         self.broker.kill()
         for thread in threads:
-            thread.join(20)
+            thread.join()
 
 
 def drain(broker, queue, problems):
@@ -158,9 +162,9 @@ def main():
             missing = round.confirmed - set(round.acknowledged) - set(left)
             if missing:
                 problems.append(f"confirmed and gone: {sorted(missing)[:10]}")
-            back = [n for n in left if round.killed - round.acknowledged.get(n, round.killed) > SURELY_SYNCED]
+            back = sorted(set(left) & set(round.acknowledged[:round.acks_synced]))
             if back:
-                problems.append(f"acknowledged long ago and back: {back[:10]}")
+                problems.append(f"acknowledged before a commit and back: {back[:10]}")
             if left != sorted(set(left)):
                 problems.append("out of order or twice")
             if any(n < first or n >= round.next for n in left):

@@ -5,7 +5,7 @@ import urllib.request
 QUEUE = "failover"
 NODES = 3
 # How long anything may take in a round before the run fails.
-ROUND_SECONDS = 60
+ROUND_SECONDS = 120
 LOOK_SECONDS = 0.02
 # A node that does not answer a look is asked again; a fault is injected only once, and a restart waits for the disk.
 ANSWER_SECONDS = 10

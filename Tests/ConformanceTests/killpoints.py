@@ -54,7 +54,7 @@ class Broker:
     def insist(self, work):
         """Calls work(channel), and as long as the broker runs again where the connection breaks: on a busy machine the nodes
         of a cluster may take each other for dead, and close their clients' connections."""
-        deadline = time.monotonic() + 30
+        deadline = time.monotonic() + 90
         while True:
             try:
                 return work(pika.BlockingConnection(
@@ -77,7 +77,7 @@ class Broker:
 
     def stop(self):
         self.process.terminate()
-        return self.process.wait(30), self.process.stderr.read()
+        return self.process.wait(90), self.process.stderr.read()
 
 
 def compile_library(folder):
@@ -115,7 +115,7 @@ def kill_before(options, library, change):
                     {"LD_PRELOAD": library, "WARREN_KILL_IN": data, "WARREN_KILL_AT": str(change)})
     confirmed = broker.port and broker.work("before", 2 * SEGMENT_BYTES if options.rewrite else 0)
     broker.process.terminate()
-    if broker.process.wait(30) == 0:
+    if broker.process.wait(90) == 0:
         return False, None
     problem = begin_again(options, data, ["before"] if confirmed else [])
     shutil.rmtree(data)

@@ -59,7 +59,7 @@ private struct Shop {
         try await desk.wait(for: "the vhosts") { !$0.list.rows.isEmpty }
         try await fill("c", ["shop", "the web shop"])
         let url = try EndpointURL(address)
-        let endpoint = try RemoteEndpoint(url, credentials: Credentials(for: url, environment: [:]))
+        let endpoint = try RemoteEndpoint(url, credentials: Credentials(for: url, environment: [:]), limits: .patient)
         for name in Self.queues {
             try await endpoint.declareQueue(vhost: "shop", name: name, settings: QueueSettings())
         }

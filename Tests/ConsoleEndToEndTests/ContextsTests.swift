@@ -64,8 +64,7 @@ struct ContextsTests {
         try await run("purge orders", in: terminal, until: "production is locked")
         try await run("unlock production", in: terminal, until: "is unlocked")
         try await run("purge orders", in: terminal, until: " on production ")
-        try await terminal.focus("Purge")
-        try await terminal.press("Enter", until: "the end of the dialog") { Focus(on: $0).button == nil }
+        try await terminal.confirm("Purge")
         try await eventually("the purge") { try Clients.look(at: "orders", at: production.uri).ready == 0 ? true : nil }
         #expect(try Clients.look(at: "orders", at: embedded).ready == 3)
 
@@ -99,7 +98,8 @@ struct ContextsTests {
         for queue in ["here", "there"] { try Clients.declare(queue, durable: true, at: broker.uri) }
         try Clients.publish(5, to: "here", at: broker.uri)
         let script = Repository.root.appending(path: "Tests/TestSupport/scripts/access_token.py").path
-        // Each token is so near its end that the console replaces it at once.
+        // The first token is so near its end that the console replaces it at once. The next outlasts a slow test.
+        let seconds = "$(test -s \(folder.path)/tokens && echo 3600 || echo 10)"
         let terminal = try await console(
             ["--context", "secure"],
             config: """
@@ -109,7 +109,7 @@ struct ContextsTests {
                     cacertfile: \(files)/authority.pem
                     certfile: \(files)/client.pem
                     keyfile: \(files)/client.key
-                    token_command: \(Repository.python) \(script) \(key) ops 10 | tee -a \(folder.path)/tokens
+                    token_command: \(Repository.python) \(script) \(key) ops \(seconds) | tee -a \(folder.path)/tokens
                 """)
         try await eventually("a second token") {
             try String(contentsOfFile: folder.path + "/tokens", encoding: .utf8).count(where: \.isNewline) > 1

@@ -10,6 +10,8 @@ import TestSupport
 /// The console without a terminal: its actions run on a real broker, at once and in order.
 final class Desk {
     private(set) var state: ConsoleState
+    /// Why a confirmation last could not read its object. Enter cancels such a dialog, and the receipt has no reason.
+    private(set) var failedReading: EndpointError?
     let client: PollingClient
     private let endpoint: RemoteEndpoint
     private let mover: any MessageMoving
@@ -26,7 +28,7 @@ final class Desk {
     /// A console on a management API; it must be closed.
     init(_ address: String, mover: any MessageMoving) throws {
         let url = try EndpointURL(address)
-        endpoint = try RemoteEndpoint(url, credentials: Credentials(for: url, environment: [:]))
+        endpoint = try RemoteEndpoint(url, credentials: Credentials(for: url, environment: [:]), limits: .patient)
         self.mover = mover
         let settings = ConsoleSettings(themes: try ThemeLibrary(wanted: nil, environment: [:]))
         let news = News()
@@ -98,7 +100,9 @@ final class Desk {
         for effect in state.update(event, at: client.now) {
             switch effect {
             case .reread(let ticket, let mutation):
-                await take(.reread(ticket, await mutation.readAnew(endpoint)))
+                let reading = await mutation.readAnew(endpoint)
+                if case .failure(let error) = reading { failedReading = error }
+                await take(.reread(ticket, reading))
             case .perform(let mutation):
                 let context = Mutation.Context(endpoint: endpoint, monitor: client, mover: mover, readings: readings)
                 await take(.performed(mutation, await mutation.run(context)))
@@ -107,5 +111,9 @@ final class Desk {
             }
         }
     }
+}
 
+extension RemoteLimits {
+    /// A RabbitMQ on a busy machine has taken longer than a user would wait.
+    static let patient = RemoteLimits(connectTimeout: patience, requestTimeout: patience)
 }

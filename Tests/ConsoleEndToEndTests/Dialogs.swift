@@ -1,18 +1,18 @@
 import Foundation
 import TestSupport
 
+@testable import Console
+
 /// Drives dialogs and menus by what the screen shows. On a busy machine the screen is late: a key is pressed again only
 /// once its last effect is visible, or the focus would move too far.
 extension TmuxSession {
-    /// After this long without a change a key counts as dropped: a dialog ignores keys in its first moments.
-    private static let patience = Duration.seconds(2)
-    /// A second Enter would act on what is behind the dialog: on a busy machine the first one may just be late.
-    private static let patienceWithEnter = Duration.seconds(20)
+    /// After this long without an effect a key counts as dropped. On a busy machine it may just be late, and a second Tab
+    /// would move the focus too far, a second Enter act behind the dialog.
+    private static let keyPatience = Duration.seconds(30)
 
     /// Presses a key until the screen satisfies a condition.
-    func press(
-        _ key: String, until what: String, patience: Duration = patience, _ condition: ([String]) -> Bool
-    ) async throws {
+    func press(_ key: String, until what: String, _ condition: ([String]) -> Bool) async throws {
+        if key != "Tab" { try await waitUntilDialogListens() }
         var before: [String] = []
         do {
             try await eventually(what) { () -> Bool? in
@@ -20,14 +20,24 @@ extension TmuxSession {
                 if condition(before) { return true }
                 try press(key)
                 do {
-                    try await wait(for: "the effect of \(key)", within: patience) { screen in
+                    let after = try await wait(for: "the effect of \(key)", within: Self.keyPatience) { screen in
                         condition(screen) || Focus(on: screen) != Focus(on: before)
                     }
-                } catch is DeadlinePassed {}
-                return nil
+                    return condition(after) ? true : nil
+                } catch is DeadlinePassed {
+                    return nil
+                }
             }
         } catch let passed as DeadlinePassed {
             throw DeadlinePassed(what: what, deadline: passed.deadline, seen: before.joined(separator: "\n"))
+        }
+    }
+
+    /// The dialog on the screen ignores keys other than Tab in its first moments, and Enter while it reads its object.
+    private func waitUntilDialogListens() async throws {
+        let listening = ContinuousClock.now + Dialog.confirmDelay
+        try await wait(for: "a dialog that takes keys") { screen in
+            ContinuousClock.now > listening && !screen.contains { $0.contains(/Reading the .* again/) }
         }
     }
 
@@ -55,9 +65,7 @@ extension TmuxSession {
     /// Goes to a button of the dialog and presses it.
     func confirm(_ button: String) async throws {
         try await focus(button)
-        try await press("Enter", until: "the end of the dialog", patience: Self.patienceWithEnter) {
-            Focus(on: $0).button != button
-        }
+        try await press("Enter", until: "the end of the dialog") { Focus(on: $0).button != button }
     }
 }
 

@@ -80,7 +80,7 @@ struct EveryActionTests {
         try await terminal.wait(forText: "bind desk → inbox: accepted")
         try Clients.publish(to: "desk", key: "a.b", at: uri)
         try Clients.publish(to: "desk", key: "b", at: uri)
-        try await eventually("one message in inbox") { try Clients.look(at: "inbox", at: uri).ready == 1 ? true : nil }
+        try await Clients.wait(for: "inbox", ready: 1, at: uri)
     }
 
     private func publishAndGet(_ terminal: TmuxSession, _ uri: String) async throws {
@@ -98,7 +98,7 @@ struct EveryActionTests {
         try await terminal.wait(forText: "1 of 1: from desk, key a.b")
         try await terminal.wait(forText: "by a client")
         try terminal.press("Escape")
-        #expect(try Clients.look(at: "inbox", at: uri).ready == 2, "it was put back")
+        try await Clients.wait(for: "inbox", ready: 2, at: uri)
     }
 
     private func unbind(_ terminal: TmuxSession, _ uri: String) async throws {
@@ -128,7 +128,7 @@ struct EveryActionTests {
         try await terminal.wait(forText: "loses 1 channel")
         try await terminal.confirm("Close")
         try await terminal.wait(forText: "close 127.0.0.1:")
-        try await eventually("what it held is back") { try Clients.look(at: "inbox", at: uri).ready == 2 ? true : nil }
+        try await Clients.wait(for: "inbox", ready: 2, at: uri)
         consumer.kill()
     }
 
@@ -168,7 +168,7 @@ struct EveryActionTests {
         try await terminal.confirm("Start")
         try await terminal.wait(forText: "move from inbox to attic: 1 message moved")
         #expect(try Clients.look(at: "attic", at: uri).ready == 1)
-        #expect(try Clients.look(at: "inbox", at: uri).ready == 1)
+        try await Clients.wait(for: "inbox", ready: 1, at: uri)
     }
 
     private func export(_ terminal: TmuxSession, _ folder: String) async throws {

@@ -99,7 +99,7 @@ struct SelectedMoveTests {
         #expect(try Clients.look(at: "there", at: broker.uri).ready == wanted)
         // On 4.3 a reject would have counted as a failed delivery, of which 20 delete a message.
         let url = try EndpointURL(try #require(broker.managementURL))
-        let endpoint = try RemoteEndpoint(url, credentials: Credentials(for: url, environment: [:]))
+        let endpoint = try RemoteEndpoint(url, credentials: Credentials(for: url, environment: [:]), limits: .patient)
         let stayed = try await endpoint.getMessages(vhost: "/", queue: "here", count: 1, mode: .requeue, truncate: nil)
         await endpoint.shutdown()
         guard case .object(let headers)? = stayed.first?.properties["headers"] else {

@@ -89,7 +89,8 @@ struct PluginPanelsTests {
     private func confirm(_ key: Key, _ desk: Desk) async throws {
         await desk.press([key, .tab])
         try await desk.answer { _ in .enter }
-        #expect(desk.state.receipt?.outcome == .accepted, "\(desk.state.render().text)")
+        let why = desk.failedReading?.message ?? ""
+        try #require(desk.state.receipt?.outcome == .accepted, "\(why)\n\(desk.state.render().text)")
     }
 }
 

@@ -29,12 +29,13 @@ struct QueuesPanelTests {
         arguments: RabbitMQRelease.available(.v3_10, .v4_3))
     func restart(_ release: RabbitMQRelease) async throws {
         let data = try TemporaryFolder()
-        let broker = try await TestBroker.rabbitMQ(release, data: data.path)
+        let broker = try await TestBroker.rabbitMQ(
+            release, amqpPort: try FreePort.next(), httpPort: try FreePort.next(), data: data.path)
         try Clients.declare("survivor", durable: true, at: broker.uri)
         let terminal = try await TmuxSession([Repository.warren, "--connect", try #require(broker.managementURL)])
+        try await terminal.wait(forText: "LIVE")
         try terminal.press("2")
         try await terminal.wait(for: "survivor", ready: 0, unacked: 0)
-        try await terminal.wait(forText: "LIVE")
 
         broker.stop()
         // The console needs two refreshes of 5 s to notice.

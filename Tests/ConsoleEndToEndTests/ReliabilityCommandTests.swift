@@ -75,12 +75,7 @@ struct ReliabilityCommandTests {
         try terminal.type("/rule=drop-head invoices")
         try terminal.press("Enter", "f")
         try await terminal.wait(forText: "Sets the policy audit.queue.invoices")
-        try terminal.press("Tab")
-        try await eventually("the confirmation") {
-            guard try terminal.screen().contains(where: { $0.contains("Sets the policy") }) else { return true }
-            try terminal.press("Enter")
-            return nil
-        }
+        try await terminal.confirm("Fix")
         try terminal.press("8")
         try await terminal.wait(forText: "audit.queue.invoices")
         try terminal.type(":run-drill cluster")

@@ -9,7 +9,7 @@ import Testing
 
 @testable import Drills
 
-@Suite("The demo's workload", .timeLimit(.minutes(2)), .serialized)
+@Suite("The demo's workload", .timeLimit(.minutes(10)), .serialized)
 struct DemoWorkloadTests {
     /// Runs the workload on its own cluster while `body` acts on that cluster. Returns the counts after all confirmed
     /// messages had time to arrive.
@@ -84,15 +84,15 @@ struct DemoWorkloadTests {
         let cluster = try await RunningCluster.start(ClusterOptions(nodes: 3, allowsFaults: true))
         let uri = try AMQPURI("amqp://\(cluster.amqpAddresses[2])")
         let (ends, end) = AsyncStream.makeStream(of: ClientError.self)
-        let channel = try await ClientConnection.open(uri, heartbeatSeconds: 1).openChannel()
+        let channel = try await ClientConnection.open(uri, heartbeatSeconds: 4).openChannel()
         channel.onLoop { $0.onEnd = { end.yield($0) } }
         // The connection must survive a time without traffic.
-        let quiet = ContinuousClock.now + .milliseconds(2500)
-        try await eventually("2.5 s to pass") { ContinuousClock.now > quiet ? true : nil }
+        let quiet = ContinuousClock.now + .seconds(10)
+        try await eventually("two and a half heartbeats to pass") { ContinuousClock.now > quiet ? true : nil }
         try await channel.call(BasicQos())
         try await cluster.inject(.node(cluster.names[2], .pause))
         await #expect(throws: ClientError.unreachable("\(uri): nothing is heard of it")) {
-            _ = try await ClientConnection.open(uri, heartbeatSeconds: 1)
+            _ = try await ClientConnection.open(uri, heartbeatSeconds: 4)
         }
         #expect(await ends.first { _ in true } == .unreachable("\(uri): nothing is heard of it"))
         try await cluster.stop()

@@ -6,7 +6,7 @@ import Testing
 @testable import ManagementClient
 
 /// Login with a token.
-@Suite(.timeLimit(.minutes(5))) struct BearerTokenTests {
+@Suite(.timeLimit(.minutes(10))) struct BearerTokenTests {
     /// Gives tokens in order, and has a clock that the test sets.
     private final class Source: Sendable {
         struct Empty: Error, CustomStringConvertible { let description = "no token is left" }

@@ -5,7 +5,7 @@ import Testing
 @testable import ManagementClient
 
 /// The counts of all queues, from servers that answer as RabbitMQ 4.3.6 and LavinMQ 2.9.1 do.
-@Suite(.timeLimit(.minutes(5))) struct CensusTests {
+@Suite(.timeLimit(.minutes(10))) struct CensusTests {
     private typealias Entry = QueueCensus.Entry
 
     private static func metrics(node: String, leads: [String: Int], follows: [String] = []) -> String {

@@ -3,7 +3,7 @@ import ManagementClient
 import Testing
 
 /// The names of clients come from the list of connections.
-@Suite(.timeLimit(.minutes(5))) struct ClientNameTests {
+@Suite(.timeLimit(.minutes(10))) struct ClientNameTests {
     private static let consumers = """
         [{"consumer_tag": "a", "channel_details": {"connection_name": "one"}},
          {"consumer_tag": "b", "channel_details": {"connection_name": "two"}}]

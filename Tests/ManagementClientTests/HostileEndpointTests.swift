@@ -4,7 +4,7 @@ import ManagementClient
 import Testing
 
 /// Makes every call of an endpoint against hostile servers.
-@Suite(.timeLimit(.minutes(2))) struct HostileEndpointTests {
+@Suite(.timeLimit(.minutes(10))) struct HostileEndpointTests {
     private static let secret = "s3cret-pa55"
     private static let queue = ObjectID(vhost: "/", name: "q")
 
@@ -140,7 +140,7 @@ import Testing
         let reply = hostility.reply(elsewhere: elsewhere.url)
         let server = try ScriptedServer { _ in reply }
         defer { server.stop() }
-        let patience: Duration = hostility.isSlow ? .milliseconds(250) : .seconds(20)
+        let patience: Duration = hostility.isSlow ? .milliseconds(250) : .seconds(90)
         let limits = RemoteLimits(requestTimeout: patience, largestReply: 1_000_000)
         try await withThrowingTaskGroup(of: Void.self) { group in
             for call in Self.calls {

@@ -5,7 +5,7 @@ import Synchronization
 import Testing
 
 /// A remote endpoint against a server whose answers the test supplies.
-@Suite(.timeLimit(.minutes(5))) struct RemoteEndpointTests {
+@Suite(.timeLimit(.minutes(10))) struct RemoteEndpointTests {
     private static let secret = "s3cret-pa55"
     private static let rabbit = #"{"product_name": "RabbitMQ", "rabbitmq_version": "3.10.8"}"#
 
@@ -220,7 +220,8 @@ import Testing
         let url = try EndpointURL("http://guest@127.0.0.1:\(server.port)")
         server.stop()
         let endpoint = try RemoteEndpoint(
-            url, credentials: Credentials(for: url, environment: [:]), limits: RemoteLimits(connectTimeout: .seconds(2))
+            url, credentials: Credentials(for: url, environment: [:]),
+            limits: RemoteLimits(connectTimeout: .seconds(90))
         )
         let error = await failure { () async throws(EndpointError) in try await endpoint.overview() }
         #expect(error == .unreachable(url.address, reason: "connection refused"))

@@ -11,7 +11,7 @@ import Testing
 @testable import ManagementClient
 
 /// The HTTP client below a remote endpoint: connections, framing and TLS.
-@Suite(.timeLimit(.minutes(5))) struct TransportTests {
+@Suite(.timeLimit(.minutes(10))) struct TransportTests {
     private static let certificates = Repository.root.appending(path: "Tests/AMQPClientTests/Certificates").path
     private static let patient = RemoteLimits(connectTimeout: .seconds(90), requestTimeout: .seconds(90))
 

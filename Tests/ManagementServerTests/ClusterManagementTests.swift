@@ -8,7 +8,7 @@ import Testing
 
 @testable import ManagementServer
 
-@Suite("The management of a cluster", .timeLimit(.minutes(2)), .serialized)
+@Suite("The management of a cluster", .timeLimit(.minutes(10)), .serialized)
 struct ClusterManagementTests {
     private func request(
         _ line: String, body: String = "", user: String = "guest", password: String = "guest",

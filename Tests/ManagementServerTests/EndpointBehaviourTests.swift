@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 /// Runs the same tests on the embedded broker and through its HTTP API: the console must not see a difference.
-@Suite(.timeLimit(.minutes(1))) struct EndpointBehaviourTests {
+@Suite(.timeLimit(.minutes(10))) struct EndpointBehaviourTests {
     enum Way: String, CaseIterable, CustomTestStringConvertible {
         case embedded = "in the process"
         case http = "over HTTP"

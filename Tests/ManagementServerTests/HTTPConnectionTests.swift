@@ -8,7 +8,7 @@ import Testing
 @testable import ManagementServer
 
 /// The management port as an HTTP server, seen from a raw socket.
-@Suite(.timeLimit(.minutes(3))) struct HTTPConnectionTests {
+@Suite(.timeLimit(.minutes(10))) struct HTTPConnectionTests {
     private static let guest = "Authorization: Basic Z3Vlc3Q6Z3Vlc3Q=\r\n"
     private static let whoAmI = request("GET /api/whoami")
 

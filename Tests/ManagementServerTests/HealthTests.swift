@@ -9,7 +9,7 @@ import Testing
 @testable import ManagementServer
 
 /// That each check can fail. The behaviours in `management.py` compare the answers of a healthy broker with RabbitMQ's.
-@Suite("Health checks", .timeLimit(.minutes(3)), .serialized)
+@Suite("Health checks", .timeLimit(.minutes(10)), .serialized)
 struct HealthTests {
     private static let leaders = "quorum-queues-without-elected-leaders"
 

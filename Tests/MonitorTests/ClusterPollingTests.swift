@@ -326,7 +326,7 @@ func lag() {
     #expect(seen.lag.map(\.entries) == [2, 30, 20])
 }
 
-@Suite(.timeLimit(.minutes(1))) struct ClusterPollingClientTests {
+@Suite(.timeLimit(.minutes(10))) struct ClusterPollingClientTests {
     @Test("a recorder is told what to watch once, and again when it has begun anew")
     func recorderIsTold() async throws {
         let endpoint = ScriptedEndpoint("demo@local")

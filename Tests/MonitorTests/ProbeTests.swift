@@ -82,7 +82,7 @@ private final class SlowProbe: ConfirmProbing {
     func delete() { deletion.continuation.yield() }
 }
 
-@Test("a probe that is stopped twice has deleted its queue when the second stop returns", .timeLimit(.minutes(1)))
+@Test("a probe that is stopped twice has deleted its queue when the second stop returns", .timeLimit(.minutes(10)))
 func stoppedTwice() async {
     let client = PollingClient(endpoints: [ScriptedEndpoint("mq")]) { _ in }
     let probe = SlowProbe()

@@ -25,7 +25,7 @@ public enum Clients {
             connection.channel().queue_declare(sys.argv[2], durable=True, arguments={"x-queue-type": "quorum"})
             connection.close()
             """
-        _ = try Command.output([Repository.python, "-c", script, uri, queue])
+        _ = try Command.output([Repository.python, "-c", script, patient(uri), queue])
     }
 
     /// Publishes so many messages with amqp-publish, one line each.
@@ -39,7 +39,7 @@ public enum Clients {
         _ count: Int, of queue: String, prefetch: Int, at uri: String
     ) async throws -> (process: ChildProcess, holding: Holder) {
         let process = try ChildProcess(command(queue, uri, ["--prefetch", "\(prefetch)", "--count", "\(count)"]))
-        let line = try await process.line(within: .seconds(20))
+        let line = try await process.line(within: patience)
         return (process, try JSONDecoder().decode(Holder.self, from: Data(line.utf8)))
     }
 
@@ -47,6 +47,11 @@ public enum Clients {
     public static func look(at queue: String, at uri: String) throws -> Holder {
         let line = try Command.output(command(queue, uri, []))
         return try JSONDecoder().decode(Holder.self, from: Data(line.utf8))
+    }
+
+    /// Waits until a queue has so many ready messages. RabbitMQ answers a look ahead of acks and requeues that came first.
+    public static func wait(for queue: String, ready: Int, at uri: String) async throws {
+        try await eventually("\(ready) ready in \(queue)") { try look(at: queue, at: uri).ready == ready ? true : nil }
     }
 
     /// Publishes one message to an exchange with amqp-publish.
@@ -60,13 +65,18 @@ public enum Clients {
             let exists: Bool
         }
         var command = [
-            Repository.python, Repository.script("exchange.py"), "--uri", uri, "--exchange", exchange,
+            Repository.python, Repository.script("exchange.py"), "--uri", patient(uri), "--exchange", exchange,
         ]
         if let type { command += ["--type", type] }
         return try JSONDecoder().decode(Answer.self, from: Data(try Command.output(command).utf8)).exists
     }
 
+    /// A URI for pika, which by default gives up a connection after 15 seconds.
+    public static func patient(_ uri: String) -> String {
+        "\(uri)?socket_timeout=\(patience.components.seconds)&stack_timeout=\(patience.components.seconds)"
+    }
+
     private static func command(_ queue: String, _ uri: String, _ options: [String]) -> [String] {
-        [Repository.python, Repository.script("hold.py"), "--uri", uri, "--queue", queue] + options
+        [Repository.python, Repository.script("hold.py"), "--uri", patient(uri), "--queue", queue] + options
     }
 }

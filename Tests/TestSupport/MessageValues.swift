@@ -19,7 +19,7 @@ public struct MessageValues: Sendable {
 
     /// Describes `count` messages on a broker.
     public init(uri: String, count: Int) {
-        self.uri = uri
+        self.uri = Clients.patient(uri)
         self.count = count
     }
 

@@ -10,8 +10,8 @@ public final class TestBroker: Sendable {
     /// Whether the process is a `guard.py`.
     private let isGuarded: Bool
 
-    /// How long a broker may take to accept connections. A RabbitMQ on a busy machine has taken over 90 seconds.
-    private static let startDeadline = Duration.seconds(400)
+    /// How long a broker may take to accept connections. A RabbitMQ first waits until those of other tests have started.
+    private static let startDeadline = Duration.seconds(1800)
 
     private init(_ process: ChildProcess, isGuarded: Bool = false) async throws {
         self.process = process
@@ -66,7 +66,7 @@ public final class TestBroker: Sendable {
 
     /// Kills the process of one node of a RabbitMQ cluster; the first is 1.
     public func killNode(_ number: Int) async throws {
-        let answer = try await process.ask("kill \(number)", within: .seconds(20))
+        let answer = try await process.ask("kill \(number)", within: patience)
         guard answer == "killed \(number)" else { throw ChildEnded(command: "kill \(number)", said: answer) }
     }
 

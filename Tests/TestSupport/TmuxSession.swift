@@ -11,6 +11,9 @@ public final class TmuxSession: Sendable {
     // A bare machine has no locale set; the screens have lines and charts beyond ASCII.
     private static let locale = ["LC_ALL": "C.UTF-8"]
 
+    /// Each look starts a tmux client, and a dozen tests look at once.
+    private static let lookInterval = Duration.milliseconds(100)
+
     /// Starts a command in a terminal of this size. The terminal ends with this object.
     public init(
         _ command: [String], columns: Int = 80, lines: Int = 24, environment: [String: String] = [:]
@@ -82,7 +85,7 @@ public final class TmuxSession: Sendable {
     ) async throws -> [String] {
         var last: [String] = []
         do {
-            return try await eventually(what, within: deadline) {
+            return try await eventually(what, within: deadline, every: Self.lookInterval) {
                 last = try screen()
                 return condition(last) ? last : nil
             }

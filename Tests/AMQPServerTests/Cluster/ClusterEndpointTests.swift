@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 extension OneAtATime {
-    @Suite("Endpoints of a cluster", .timeLimit(.minutes(2)), .serialized)
+    @Suite("Endpoints of a cluster", .timeLimit(.minutes(10)), .serialized)
     struct ClusterEndpointTests {
         @Test("every node's endpoint lists all queues with what is in them, wherever they live")
         func queues() async throws {

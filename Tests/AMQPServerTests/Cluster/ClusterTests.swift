@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 
 extension OneAtATime {
-    @Suite("A cluster in one process", .timeLimit(.minutes(2)), .serialized)
+    @Suite("A cluster in one process", .timeLimit(.minutes(10)), .serialized)
     struct ClusterTests {
         @Test("what is declared through one node's port is seen through the others'")
         func declared() async throws {

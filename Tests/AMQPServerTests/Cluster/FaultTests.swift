@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 
 extension OneAtATime {
-    @Suite("Nodes that are hurt on purpose", .timeLimit(.minutes(2)), .serialized)
+    @Suite("Nodes that are hurt on purpose", .timeLimit(.minutes(10)), .serialized)
     struct FaultTests {
         @Test(
             "a node that dies resets its clients, the others go on, and after a restart all that was confirmed is there",

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 extension OneAtATime {
-    @Suite("A quorum queue, asked of a node without a member of it", .timeLimit(.minutes(2)), .serialized)
+    @Suite("A quorum queue, asked of a node without a member of it", .timeLimit(.minutes(10)), .serialized)
     struct QueueElsewhereTests {
         private let id = QueueID(vhost: "/", name: "wide")
 

@@ -431,7 +431,7 @@ struct QuorumFailureTests {
         #expect(cluster.members[0].member("q")?.machine.readyCount == 2)
     }
 
-    @Test("a long log is replaced by a snapshot; a member that was away for it catches up", .timeLimit(.minutes(2)))
+    @Test("a long log is replaced by a snapshot; a member that was away for it catches up", .timeLimit(.minutes(10)))
     func snapshots() throws {
         let cluster = try cluster()
         cluster.crash(3)

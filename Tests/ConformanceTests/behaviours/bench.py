@@ -14,7 +14,7 @@ from pika import exceptions
 from wire import Wire
 
 # How long anything a broker must do may take before the behaviour counts as failed.
-DEADLINE_SECONDS = 15
+DEADLINE_SECONDS = 90
 
 BEHAVIOURS = {}
 OWN_VHOST = set()
@@ -46,6 +46,7 @@ class Bench:
 
     def __init__(self, uri, name, management=None):
         self.parameters = pika.URLParameters(uri)
+        self.parameters.socket_timeout = self.parameters.stack_timeout = DEADLINE_SECONDS
         self.management = management
         self.prefix = name
         self.opened = []
@@ -127,7 +128,7 @@ class Bench:
         parameters = pika.ConnectionParameters(
             host=self.parameters.host, port=self.parameters.port, virtual_host=self.parameters.virtual_host,
             credentials=self.parameters.credentials, heartbeat=0, socket_timeout=DEADLINE_SECONDS,
-            blocked_connection_timeout=DEADLINE_SECONDS)
+            stack_timeout=DEADLINE_SECONDS, blocked_connection_timeout=DEADLINE_SECONDS)
         for key, value in overrides.items():
             setattr(parameters, key, value)
         connection = pika.BlockingConnection(parameters)

@@ -9,7 +9,7 @@ import urllib.request
 
 import pika
 
-from bench import difference, drain, numbered, publish_all, wait_until
+from bench import DEADLINE_SECONDS, difference, drain, numbered, publish_all, wait_until
 
 TOTALS = "?disable_stats=true&enable_queue_totals=true"
 
@@ -35,15 +35,22 @@ def answer(reply, good):
 # Figures
 
 
+def lateness(add_one, count):
+    """Whether a figure has what was added a moment ago. The broker may collect its statistics between the two steps, and
+    on a busy machine it often does. So one late figure proves "late", and only many in a row mean "at once"."""
+    for expected in range(1, 31):
+        add_one()
+        if count() != expected:
+            return "seconds late"
+    return "at once"
+
+
 def freshness(bench, kind, query=""):
-    """Whether a list of queues has what was confirmed a moment ago. Five times, since the broker may collect its
-    statistics in that very moment."""
-    channel, late = declare(bench, kind), False
-    for expected in range(1, 6):
-        publish_all(channel, "q", ["m"])
-        queue, = bench.api("GET", at(bench, "queues") + query)[1]
-        late = late or queue.get("messages_ready") != expected
-    return "seconds late" if late else "at once"
+    """Whether a list of queues has what was confirmed a moment ago."""
+    channel = declare(bench, kind)
+    return lateness(
+        lambda: publish_all(channel, "q", ["m"]),
+        lambda: bench.api("GET", at(bench, "queues") + query)[1][0].get("messages_ready"))
 
 
 @difference
@@ -87,9 +94,8 @@ def confirm_figures(bench):
 @difference
 def new_connection(bench):
     """A new connection in `/api/connections`"""
-    bench.connection()
-    found = bench.api("GET", f"/api/vhosts/{bench.parameters.virtual_host}/connections")[1]
-    return "at once" if found else "seconds late"
+    path = f"/api/vhosts/{bench.parameters.virtual_host}/connections"
+    return lateness(bench.connection, lambda: len(bench.api("GET", path)[1]))
 
 
 @difference
@@ -102,7 +108,7 @@ def prometheus(bench):
     names = []
 
     def is_there():
-        lines = urllib.request.urlopen(url, timeout=5).read().decode().splitlines()
+        lines = urllib.request.urlopen(url, timeout=DEADLINE_SECONDS).read().decode().splitlines()
         names[:] = [line.split("{")[0] for line in lines if bench.prefix in line and "messages_ready" in line]
         return names
 

@@ -17,7 +17,7 @@ import traceback
 
 import bench
 
-BEHAVIOUR_SECONDS = 60
+BEHAVIOUR_SECONDS = 300
 REPEAT_SECONDS = 5
 HELPERS = {"bench", "wire", "run", "team", "fuzz"}
 

@@ -16,6 +16,8 @@ RETURN, DELIVER, GET_OK, GET_EMPTY = (60, 50), (60, 60), (60, 71), (60, 72)
 ACK, NACK, CONFIRM_SELECT_OK = (60, 80), (60, 120), (85, 11)
 TX_SELECT_OK, TX_COMMIT_OK, TX_ROLLBACK_OK = (90, 11), (90, 21), (90, 31)
 
+# Seconds that an answer may take on a busy machine.
+PATIENCE = 90
 HEADER = b"AMQP\0\0\x09\x01"
 CAPABILITIES = {"capabilities": {"publisher_confirms": True, "basic.nack": True, "connection.blocked": True,
                                  "consumer_cancel_notify": True}}
@@ -155,7 +157,7 @@ def declare(queue, arguments={}, durable=True, passive=False, exclusive=False, a
 class Client:
     """Logged in as guest, with channel 1 open."""
 
-    def __init__(self, port, timeout=10, frame_max=131072):
+    def __init__(self, port, timeout=PATIENCE, frame_max=131072):
         self.timeout, self.blocked, self.partial = timeout, False, None
         self.received, self.waiting = bytearray(), collections.deque()
         self.socket = socket.create_connection(("127.0.0.1", port), timeout)

@@ -13,7 +13,7 @@ QUESTIONS = 4000
 def test(binary):
     with Broker(binary, "--memory-limit", str(LIMIT)) as broker:
         broker.start()
-        client = broker.client(timeout=5)
+        client = broker.client()
         client.declare("orders")
         headers = table({"note": "x" * 120_000})
         client.send(method((60, 40), b"\0\0" + short_string("") + short_string("orders") + b"\0")

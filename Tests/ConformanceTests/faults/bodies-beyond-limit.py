@@ -21,12 +21,13 @@ def begin(channel):
 def test(binary):
     with Broker(binary, "--memory-limit", str(LIMIT)) as broker:
         broker.start()
-        client = broker.client(timeout=5)
+        client = broker.client()
         client.declare("orders")
         before = broker.memory()
         client.send(b"".join(begin(channel) for channel in range(2, CHANNELS + 2)))
         part = b"".join(frame(3, 0, b"x" * 100_000) for _ in range(PART // 100_000))
         sent = 0
+        client.socket.settimeout(5)
         try:
             for channel in range(2, CHANNELS + 2):
                 client.send(part.replace(b"\3\0\0\0\1\x86\xa0", struct.pack(">BHI", 3, channel, 100_000)))

@@ -22,10 +22,11 @@ def test(binary):
             filler.publish_and_wait("large", b"x" * 200_000)
         filler.publish_and_wait("small", b"x")
 
-        client = broker.client(timeout=5)
+        client = broker.client()
         client.send(method((60, 20), b"\0\0" + short_string("large") + short_string("c") + b"\2" + table({})))
         before = broker.memory()
         sent = 0
+        client.socket.settimeout(5)
         try:
             for channel in range(2, CHANNELS + 2):
                 client.send(method((20, 10), b"\0", channel) + method((60, 70), b"\0\0" + short_string("small") + b"\1", channel))

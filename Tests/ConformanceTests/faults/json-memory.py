@@ -20,7 +20,7 @@ def test(binary):
         watching.start()
         body = b'{"arguments":{"a":[' + b"0," * (SIZE // 2) + b"0]}}"
         try:
-            status, answer = broker.http("PUT", "queues/%2F/orders", body, timeout=45)
+            status, answer = broker.http("PUT", "queues/%2F/orders", body)
         finally:
             stop.set()
             watching.join()

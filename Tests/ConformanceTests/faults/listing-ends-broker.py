@@ -16,7 +16,7 @@ def consume(queue, tag):
 def test(binary):
     with Broker(binary) as broker:
         broker.start()
-        client = broker.client(timeout=45)
+        client = broker.client()
         client.declare("many")
         client.declare("few")
         for start in range(0, CONSUMERS, 1000):
@@ -28,7 +28,7 @@ def test(binary):
         def ask():
             while not stop.is_set():
                 try:
-                    answers.append(broker.http("GET", "queues/%2F/few", timeout=20)[0])
+                    answers.append(broker.http("GET", "queues/%2F/few")[0])
                 except OSError:
                     return
 

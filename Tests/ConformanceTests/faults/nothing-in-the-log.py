@@ -5,7 +5,7 @@ import base64
 import urllib.error
 import urllib.request
 
-from amqp import Closed
+from amqp import PATIENCE, Closed
 from broker import Broker, run
 
 SECRET = "hunter2-secret"
@@ -15,7 +15,7 @@ def wrong_login(port):
     login = base64.b64encode(f"mallory\x1b[2J:{SECRET}".encode()).decode()
     request = urllib.request.Request(f"http://127.0.0.1:{port}/api/overview", headers={"Authorization": f"Basic {login}"})
     try:
-        urllib.request.urlopen(request, timeout=20)
+        urllib.request.urlopen(request, timeout=PATIENCE)
     except urllib.error.HTTPError as error:
         return error.code
 

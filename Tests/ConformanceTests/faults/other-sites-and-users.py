@@ -5,6 +5,7 @@ import base64
 import http.client
 import os
 
+from amqp import PATIENCE
 from broker import AUTHORIZATION, Broker, run
 
 
@@ -17,9 +18,9 @@ def test(binary):
 
         def declare(name, headers={}, login=None):
             authorization = "Basic " + base64.b64encode(login.encode()).decode() if login else AUTHORIZATION
-            connection = http.client.HTTPConnection("127.0.0.1", broker.http_ports[0], timeout=20)
+            connection = http.client.HTTPConnection("127.0.0.1", broker.http_ports[0], timeout=PATIENCE)
             connection.request("PUT", f"/api/queues/%2F/{name}", "{}", {"Authorization": authorization, **headers})
-            return connection.getresponse().status, broker.http("GET", f"queues/%2F/{name}", timeout=20)[0] == 200
+            return connection.getresponse().status, broker.http("GET", f"queues/%2F/{name}")[0] == 200
 
         page = {"Origin": "https://other.example"}
         found = {

@@ -19,7 +19,7 @@ def take_all(client, queue):
 def test(binary):
     with Broker(binary, "--nodes", "3") as broker:
         broker.start()
-        client = broker.client(timeout=20)
+        client = broker.client()
         client.confirms()
         for reason in ("expired", "rejected"):
             client.declare(f"{reason}-letters")
@@ -29,7 +29,8 @@ def test(binary):
                 client.publish_and_wait(reason, b"order %d" % number)
         for _ in range(COUNT):
             client.reject(client.get("rejected").tag)
-        pause(1)
+        while min(client.ready("expired-letters"), client.ready("rejected-letters")) < COUNT:
+            pause(0.1)
         before = [take_all(client, "expired-letters"), take_all(client, "rejected-letters")]
         if before != [COUNT, COUNT]:
             raise AssertionError(f"dead-lettered before the restart: {before}")
@@ -37,7 +38,7 @@ def test(binary):
         broker.stop()
 
         broker.start()
-        client = broker.client(timeout=20)
+        client = broker.client()
         pause(2)
         expired, rejected = take_all(client, "expired-letters"), take_all(client, "rejected-letters")
         text = f"of {COUNT} expired and {COUNT} rejected messages, all acked, {expired} and {rejected} came again after a restart"

@@ -5,10 +5,10 @@ import time
 import urllib.error
 import urllib.request
 
+from amqp import PATIENCE
 from broker import Broker, run
 
 MB = 1_000_000
-PATIENCE = 20
 
 
 def outcome(port, password, size):

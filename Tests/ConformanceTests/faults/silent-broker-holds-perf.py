@@ -24,7 +24,7 @@ def test(binary):
             interrupted.send_signal(signal.SIGINT)
             interrupted.communicate(timeout=15)
             after_interrupt = time.monotonic() - begin
-            left.communicate(timeout=45)
+            left.communicate(timeout=120)
             by_itself = time.monotonic() - begin
         except subprocess.TimeoutExpired as error:
             return True, f"it still runs: {error}"

@@ -4,6 +4,7 @@ raise it."""
 import resource
 import socket
 
+from amqp import PATIENCE
 from broker import Broker, run
 
 
@@ -26,7 +27,7 @@ def test(binary):
     with Broker(binary) as broker:
         broker.start(before=low_limit)
         limit = resource.prlimit(broker.process.pid, resource.RLIMIT_NOFILE)[0]
-        closed = is_closed(socket.create_connection(("127.0.0.1", broker.amqp_ports[0]), 40))
+        closed = is_closed(socket.create_connection(("127.0.0.1", broker.amqp_ports[0]), PATIENCE))
     return limit != 1024 or not closed, f"{limit} open files allowed; the connection is {'closed' if closed else 'open'}"
 
 

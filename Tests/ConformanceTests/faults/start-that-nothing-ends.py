@@ -27,7 +27,7 @@ def ends(command, data, number, **streams):
                                preexec_fn=lambda: signal.signal(number, signal.SIG_DFL), **streams)
     try:
         tries = 0
-        while tries < 50 and process.poll() is None:
+        while tries < 900 and process.poll() is None:
             if is_reading(data):
                 process.send_signal(number)
                 tries += 1

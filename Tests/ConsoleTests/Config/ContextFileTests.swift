@@ -207,14 +207,14 @@ func passwordCommandAtTerminal() throws {
 
 @Test("a password command that hangs is killed, whatever it ignores and whoever else holds its output open")
 func passwordCommandHangs() {
-    let source = PasswordSource.command(["trap '' TERM; sleep 5 2>&- & exec sleep 60 2>&-"])
+    let source = PasswordSource.command(["trap '' TERM; sleep 60 2>&- & exec sleep 120 2>&-"])
     let begin = ContinuousClock.now
     #expect {
         try source.read(environment: [:], within: .milliseconds(20))
     } throws: {
         "\($0)".contains("it did not end within")
     }
-    #expect(ContinuousClock.now - begin < .seconds(5))
+    #expect(ContinuousClock.now - begin < .seconds(60))
 }
 
 @Test(

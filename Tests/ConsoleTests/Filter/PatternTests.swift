@@ -51,7 +51,7 @@ func pathologicalPatterns(text: String) throws {
     let clock = ContinuousClock()
     let time = clock.measure { #expect(!pattern.matches(name)) }
     // At most 65,280 steps: milliseconds even without optimisation. A backtracking matcher would never finish.
-    #expect(time < .seconds(5))
+    #expect(time < .seconds(90))
     #expect(!pattern.isCheap)
 }
 

@@ -13,7 +13,7 @@ import subprocess
 import sys
 
 POLL_SECONDS = 0.05
-GRACE_SECONDS = 2
+GRACE_SECONDS = 60
 
 
 def main():

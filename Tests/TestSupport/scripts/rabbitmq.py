@@ -9,12 +9,15 @@ folders, so it disturbs no other RabbitMQ and none disturbs it. Whoever started 
 open: when that closes, however the holder died, the servers are killed and their folder removed (unless `--data` named
 one, which is kept for the next start).
 
+Only as many brokers start at once as the machine has cores, also across programs; the others wait for their turn.
+
 The nodes of a cluster are named rabbit1@localhost and so on. They may be killed, and this one does it too: the line
 `kill 2` on standard input kills the second node's processes (answer: `killed 2`), `start 2` starts it again with its
 data on its ports (answer, once it accepts connections: `started 2 pid=PID`).
 """
 
 import argparse
+import errno
 import os
 import select
 import shutil
@@ -28,7 +31,8 @@ import urllib.request
 
 import rabbitmq_release
 
-START_SECONDS = 180
+START_SECONDS = 300
+ANSWER_SECONDS = 30
 POLL_SECONDS = 0.1
 ATTEMPTS = 3
 
@@ -68,9 +72,28 @@ class Holder:
         self.commands += [line.decode(errors="replace").split() for line in lines]
 
 
+def turn_to_start(holder):
+    """Waits until few enough brokers start, and returns a socket that holds the turn until it is closed.
+
+    A start computes for some 15 seconds, in a session of its own, and Linux gives each session an equal share of the
+    processors. Beside twenty starts, all tests and their clients together would get a twentieth."""
+    while True:
+        for number in range(len(os.sched_getaffinity(0))):
+            turn = socket.socket(socket.AF_UNIX)
+            try:
+                # An abstract name needs no file, and is free again however this program ends.
+                turn.bind(f"\0warren-rabbitmq-start-{number}")
+                return turn
+            except OSError as error:
+                turn.close()
+                if error.errno != errno.EADDRINUSE:
+                    raise
+        holder.pause()
+
+
 def speaks_amqp(port):
     try:
-        with socket.create_connection(("127.0.0.1", port), timeout=2) as connection:
+        with socket.create_connection(("127.0.0.1", port), timeout=ANSWER_SECONDS) as connection:
             connection.sendall(b"AMQP\x00\x00\x09\x01")
             return connection.recv(1) == b"\x01"
     except OSError:
@@ -81,7 +104,7 @@ def answers_http(port):
     request = urllib.request.Request(f"http://127.0.0.1:{port}/api/overview")
     request.add_header("Authorization", "Basic Z3Vlc3Q6Z3Vlc3Q=")
     try:
-        with urllib.request.urlopen(request, timeout=2) as reply:
+        with urllib.request.urlopen(request, timeout=ANSWER_SECONDS) as reply:
             return reply.status == 200
     except OSError:
         return False
@@ -145,7 +168,9 @@ class Node:
             file.write(
                 f"listeners.tcp.local = 127.0.0.1:{self.amqp_port}\n"
                 f"management.tcp.ip = 127.0.0.1\nmanagement.tcp.port = {self.http_port}\n"
-                "disk_free_limit.absolute = 1MB\n")
+                "disk_free_limit.absolute = 1MB\n"
+                # On a busy machine a client needs more than the default 10 s to log in.
+                "handshake_timeout = 120000\n")
             file.writelines(f"{line}\n" for line in self.config)
             if "rabbitmq_stream" in self.plugins:
                 file.write(f"stream.listeners.tcp.local = 127.0.0.1:{self.stream_port}\n")
@@ -332,7 +357,8 @@ def main():
     cluster = None
     holder = Holder()
     try:
-        cluster = started(arguments, data, holder)
+        with turn_to_start(holder):
+            cluster = started(arguments, data, holder)
         print(cluster.ready(), flush=True)
         cluster.serve(holder)
     except (StartFailed, rabbitmq_release.Missing) as failure:

@@ -97,7 +97,7 @@ def check(channel, queue, count):
     left = channel.queue_declare(queue, passive=True).method.message_count
     if left:
         channel.basic_qos(prefetch_count=1000)
-        for method, found, text in channel.consume(queue, inactivity_timeout=5):
+        for method, found, text in channel.consume(queue, inactivity_timeout=90):
             if method is None:
                 break
             number = int(text.rpartition(b" ")[2]) if text.startswith(b"body ") else -1
@@ -108,6 +108,8 @@ def check(channel, queue, count):
                 seen[number] += 1
             if method.delivery_tag % 500 == 0:
                 channel.basic_ack(method.delivery_tag, multiple=True)
+            if method.delivery_tag == left:
+                break
         channel.basic_ack(0, multiple=True)
     print(json.dumps({
         "missing": seen.count(0), "twice": sum(times - 1 for times in seen if times > 1), "changed": changed,

@@ -10,7 +10,7 @@ from fuzzer.steps import REPLY_ADDRESS, REPLY_QUEUE, literal
 from wire import Wire
 
 # How long a broker may take for an answer that must come.
-ANSWER_SECONDS = 30
+ANSWER_SECONDS = 90
 # Rounds of the barrier that must bring nothing new, where a wrong result would fail a test.
 PATIENT_ROUNDS = 8
 # A broker that still sends after so many rounds passes messages around in a circle.
