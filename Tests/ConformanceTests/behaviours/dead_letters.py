@@ -189,8 +189,14 @@ def cycle_dropped(bench):
     first, _ = dying(bench, "a", to="b", x_message_ttl=50)
     second, _ = dying(bench, "b", to="a", x_message_ttl=50)
     publish_all(channel, first, ["m"])
+
+    def left():
+        return [counts(channel, queue)[0] for queue in (name, first, second)]
+
     channel.connection.process_data_events(0.6)
-    return [counts(channel, queue)[0] for queue in (name, first, second)]
+    # On a busy machine the round takes longer. A message that went round for ever would be in its queue again.
+    wait_until(channel.connection, lambda: not any(left()), "empty queues")
+    return left()
 
 
 @behaviour

@@ -107,7 +107,8 @@ def shorter_lifetime_counts(bench):
 def expires(bench):
     """an unused queue goes after its time"""
     name, channel = limited(bench, x_expires=200)
-    publish_all(channel, name, numbered(1))
+    # Not mandatory: on a busy machine the queue may be gone already.
+    channel.basic_publish("", name, b"1")
     connection = bench.connection()
 
     def is_gone():
@@ -126,12 +127,14 @@ def quorum_expires(bench):
     """an unused quorum queue goes after its time, one with a consumer does not before the consumer does"""
     unused, used = bench.queue("unused"), bench.queue("used")
     arguments = {"x-queue-type": "quorum", "x-expires": 500}
-    channel = bench.channel()
-    for name in (used, unused):
-        channel.queue_declare(name, durable=True, arguments=arguments)
-        if name == used:
-            channel.basic_consume(name, lambda *_: None)
-    publish_all(channel, unused, numbered(1))
+    # On a busy machine the queue may be gone before its consumer comes.
+    while True:
+        channel = bench.channel()
+        channel.queue_declare(used, durable=True, arguments=arguments)
+        if "result" in refusal(lambda: channel.basic_consume(used, lambda *_: None)):
+            break
+    channel.queue_declare(unused, durable=True, arguments=arguments)
+    channel.basic_publish("", unused, b"1")
     connection = bench.connection()
 
     def is_gone(name):

@@ -138,7 +138,8 @@ def clients(bench):
     channel.basic_consume("q", lambda *_: None, consumer_tag="worker")
     admin.wait(connection, "list channels vhost prefetch_count consumer_count", f"{admin.vhost}\t7\t1")
     admin.wait(connection, "list connections vhost channels", f"{admin.vhost}\t1")
-    admin.run("list consumers")
+    # The columns of 3.10. Warren also has the consumer_timeout of RabbitMQ 4.
+    admin.run("list consumers ack_required active activity_status consumer_tag exclusive prefetch_count")
     admin.own_rows("list channels vhost user number prefetch_count consumer_count confirm transactional")
     host, port = connection._impl._transport._sock.getsockname()
     name = f"{host}:{port} -> {host}:{bench.parameters.port}"
