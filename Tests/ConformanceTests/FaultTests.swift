@@ -18,6 +18,7 @@ struct FaultTests {
         "http-bodies-before-password",
         "other-sites-and-users",
         "refusal-not-heard",
+        "refused-message-comes-back",
         "large-bodies-block-publishers",
         "nothing-in-the-log",
         "silent-broker-holds-perf",

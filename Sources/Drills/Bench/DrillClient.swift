@@ -219,7 +219,9 @@ final class DrillClient: Sendable {
             guard tag <= seen.tags.last else { return }
             for each in stride(from: multiple ? seen.tags.oldestOpen : tag, through: tag, by: 1) {
                 guard let (number, at) = seen.open.removeValue(forKey: each) else { continue }
-                let kind: Answer.Kind = seen.returned.remove(number) != nil ? .returned : isAck ? .confirmed : .refused
+                // LavinMQ 2.9 returns a mandatory message that a full queue refuses, and then nacks it.
+                let wasReturned = seen.returned.remove(number) != nil
+                let kind: Answer.Kind = !isAck ? .refused : wasReturned ? .returned : .confirmed
                 seen.answers.append(Answer(number: number, kind: kind, at: now, waited: now - at))
             }
             if multiple { seen.tags.oldestOpen = max(seen.tags.oldestOpen, tag + 1) }
