@@ -26,6 +26,8 @@ final class HTTPConnection: ChannelInboundHandler {
     /// Exists while the TLS handshake is awaited.
     private var handshake: EventLoopPromise<Void>?
     private var exchange: HTTPExchange?
+    /// Called in place of failing the exchange, if the connection ends before a reply has begun.
+    private var ifUnanswered: (() -> Void)?
     /// The reply, as far as it has arrived.
     private var reply: Transport.Reply?
     private var bodyBytes = 0
@@ -87,8 +89,9 @@ final class HTTPConnection: ChannelInboundHandler {
 
     // MARK: Request and reply
 
-    func send(_ exchange: HTTPExchange) {
+    func send(_ exchange: HTTPExchange, ifUnanswered: (() -> Void)? = nil) {
         self.exchange = exchange
+        self.ifUnanswered = ifUnanswered
         reply = nil
         bodyBytes = 0
         isSent = false
@@ -107,6 +110,7 @@ final class HTTPConnection: ChannelInboundHandler {
         guard let exchange else { return close() }
         switch Self.unwrapInboundIn(data) {
         case .head(let head):
+            ifUnanswered = nil
             reply = Transport.Reply(
                 status: Int(head.status.code), body: ByteBuffer(), retryAfter: head.headers.first(name: "Retry-After"),
                 location: head.headers.first(name: "Location"))
@@ -157,7 +161,8 @@ final class HTTPConnection: ChannelInboundHandler {
 
     private func fail(_ error: any Error) {
         handshake.take()?.fail(error)
-        exchange.take()?.reply.fail(error)
+        let (exchange, ifUnanswered) = (exchange.take(), ifUnanswered.take())
+        if let ifUnanswered { ifUnanswered() } else { exchange?.reply.fail(error) }
         close()
     }
 }

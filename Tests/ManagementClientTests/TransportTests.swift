@@ -54,7 +54,33 @@ import Testing
         }
     }
 
-    @Test("a request whose connection closes without a reply is not sent again")
+    @Test("a GET that meets the server's close of an idle connection is sent again on a new connection")
+    func closedMeanwhile() async throws {
+        let count = Atomic(0)
+        let answer: @Sendable (ScriptedServer.Request) -> ScriptedServer.Reply = {
+            count.add(1, ordering: .relaxed).newValue == 2 ? .sendAndClose("") : .json($0.line)
+        }
+        try await withTransport(answer) { transport, server throws in
+            for path in ["/a", "/b"] { #expect(try await transport.text(path) == "GET \(path)") }
+            #expect(server.requests.map(\.line) == ["GET /a", "GET /b", "GET /b"])
+            #expect(server.connectionCount == 2)
+        }
+    }
+
+    @Test(
+        "a GET is sent again only once, and not after a part of its reply",
+        arguments: [("", 2), ("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\no", 1)])
+    func oneRetry(reply: String, attempts: Int) async throws {
+        try await withTransport({ $0.line == "GET /a" ? .json("") : .sendAndClose(reply) }) { transport, server in
+            _ = try await transport.text("/a")
+            await #expect(throws: EndpointError.unreachable(server.url, reason: "the connection was closed")) {
+                try await transport.text("/b")
+            }
+            #expect(server.requests.count { $0.line == "GET /b" } == attempts)
+        }
+    }
+
+    @Test("a change whose connection closes without a reply is not sent again")
     func noRetry() async throws {
         try await withTransport({ $0.line == "GET /a" ? .json("") : .sendAndClose("") }) { transport, server in
             _ = try await transport.text("/a")
