@@ -37,10 +37,15 @@ extension DefinitionsComparison {
     /// Users, vhosts and limits are set one by one, because in definitions the brokers treat them differently: RabbitMQ
     /// erases the description of a vhost that has only a name, LavinMQ ignores descriptions and drops the permissions of
     /// a user that it has already, and only RabbitMQ replaces all limits of a vhost.
+    ///
+    /// What moves or drops messages goes last, in requests of its own: policies, then shovels and federation. In one
+    /// request, RabbitMQ lets a shovel declare a quorum queue of the same import as a classic one.
     public func send(to endpoint: any Inspecting) async throws(EndpointError) {
         let endpoint = try endpoint.configuring
         let sent = differences.filter(\.isSent)
         var (first, last, rest) = (vhosts(sent.map(\.item)).map(Setting.vhost), [Setting](), BrokerDefinitions())
+        var (policies, operatorPolicies) = ([Int: BrokerDefinitions](), [PolicyInfo]())
+        var parameters = BrokerDefinitions()
         for difference in sent {
             switch difference.item.content {
             case .setting(.vhost): break
@@ -48,17 +53,23 @@ extension DefinitionsComparison {
             case .setting(.permission(let may)): rest.permissions.add(may)
             case .setting(.topicPermission(let may)): rest.topicPermissions.add(may)
             case .setting(.globalParameter(let parameter)): rest.globalParameters.add(parameter)
+            case .setting(.operatorPolicy(let policy)): operatorPolicies.append(policy)
             // A limit must not refuse the queues of this import.
             case .setting(let setting): last.append(setting)
-            case .parameter(let parameter): rest.parameters.add(parameter)
-            case .policy(let policy): rest.policies.add(policy)
+            case .parameter(let parameter): parameters.parameters.add(parameter)
+            case .policy(let policy): policies[policy.priority ?? 0, default: BrokerDefinitions()].policies.add(policy)
             case .exchange(let exchange): rest.exchanges.add(exchange)
             case .queue(let queue): rest.queues.add(queue)
             case .binding(let binding): rest.bindings.add(binding)
             }
         }
         try await endpoint.set(first)
-        if rest != BrokerDefinitions() { try await endpoint.add(rest, vhost: nil) }
+        // The highest priority first. Otherwise the limit of a lower policy would apply to a queue for a moment.
+        for part in [rest] + policies.sorted(by: { $0.key > $1.key }).map(\.value) where part != BrokerDefinitions() {
+            try await endpoint.add(part, vhost: nil)
+        }
+        try await endpoint.set(operatorPolicies.sorted { $0.priority > $1.priority }.map(Setting.operatorPolicy))
+        if parameters.parameters != nil { try await endpoint.add(parameters, vhost: nil) }
         // After a change of the login in use, the broker may refuse every request.
         try await endpoint.set(last.filter { $0.id.kind != .user } + last.filter { $0.id.kind == .user })
     }
