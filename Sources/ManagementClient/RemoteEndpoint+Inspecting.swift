@@ -5,8 +5,11 @@ import Synchronization
 extension RemoteEndpoint {
     /// One page of the exchanges.
     public func exchanges(_ request: ListRequest) async throws(EndpointError) -> Page<ExchangeInfo> {
-        try await list(
+        var page: Page<ExchangeInfo> = try await list(
             "/api/exchanges", request, what: "the list of exchanges", name: \.name, vhost: \.vhost, tag: "management")
+        // LavinMQ 2.9 lists the default exchange by its name in URLs. No broker lets a client declare that name.
+        for place in page.items.indices where page.items[place].name == "amq.default" { page.items[place].name = "" }
+        return page
     }
 
     /// The bindings at one end.

@@ -180,11 +180,27 @@ public final class RemoteEndpoint: Inspecting, Administering {
     }
 
     func perform(_ request: Transport.Request) async throws(EndpointError) -> Transport.Reply {
+        if let problem = request.addressingProblem {
+            throw .notBegun(
+                [request.doing ?? "the request for", request.resource].joined(separator: " "), reason: problem)
+        }
         do throws(EndpointError) {
             return try await transport.perform(request)
         } catch {
             if error.isUnanswered || error == .unauthorized(address) { known.withLock { $0 = nil } }
             throw error
         }
+    }
+}
+
+extension Transport.Request {
+    /// Why the broker would apply the request to another object than its path names; nil if it would not.
+    fileprivate var addressingProblem: String? {
+        let names = path.prefix { $0 != "?" }.split(separator: "/", omittingEmptySubsequences: false).dropFirst()
+        if let problem = names.lazy.compactMap({ String($0).urlProblem }).first { return problem }
+        guard method != .GET, ["queues", "exchanges", "bindings"].contains(names.dropFirst().first) else { return nil }
+        return names.lazy.compactMap {
+            String($0).replacing("%0A", with: "\n").replacing("%0D", with: "\r").amqpProblem
+        }.first
     }
 }

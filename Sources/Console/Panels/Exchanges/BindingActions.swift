@@ -8,7 +8,8 @@ extension Action {
         name: "bind", defaultKeys: ["b"], label: "bind",
         description: "bind a queue or an exchange to an exchange",
         group: .change, isDangerous: true, needsSelection: true,
-        needs: [QueueCheck.notExclusive.need, .notDefaultExchange], footerRank: 7, naming: .target,
+        needs: [QueueCheck.addressable.need, QueueCheck.notExclusive.need, .notDefaultExchange], footerRank: 7,
+        naming: .target,
         run: { state in
             if let queue = state.targetQueue { return state.act(on: queue) { $0.open(.bind(to: $1, at: $0.now)) } }
             return state.act(on: state.targetExchange) { $0.open(.bind(from: $1, at: $0.now)) }

@@ -8,7 +8,7 @@ extension Action {
         name: "get", defaultKeys: ["m"], label: "get",
         description: "read messages, then requeue or remove them",
         group: .change, isDangerous: true, needsSelection: true,
-        needs: readable, footerRank: 7, naming: .target,
+        needs: readable + [QueueCheck.addressable.need], footerRank: 7, naming: .target,
         standIn: { $0.knownQueue?.isStream == true ? .readStream : nil },
         run: { state in
             let warning = RequeueEffect(state.knownQueue, state.monitor.capabilities).warning

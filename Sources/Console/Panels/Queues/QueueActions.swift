@@ -17,7 +17,8 @@ extension Action {
         })
 
     private static let purgeChecks: [QueueCheck] = [
-        .notExclusive, .reachable, .noStream("streams cannot be purged; they drop messages by age and size"),
+        .addressable, .notExclusive, .reachable,
+        .noStream("streams cannot be purged; they drop messages by age and size"),
     ]
 
     static let purgeQueue = Action(
@@ -27,12 +28,14 @@ extension Action {
         naming: .target,
         run: { $0.askToChangeQueues("purge", purgeChecks, Mutation.purgeQueue) })
 
+    private static let deleteChecks: [QueueCheck] = [.addressable, .notExclusive]
+
     static let deleteQueue = Action(
         name: "delete", defaultKeys: [.control("d")], label: "delete",
         description: "delete the queue with its messages",
-        group: .change, isDangerous: true, needsSelection: true, needs: [QueueCheck.notExclusive.need], footerRank: 4,
+        group: .change, isDangerous: true, needsSelection: true, needs: deleteChecks.map(\.need), footerRank: 4,
         naming: .target,
-        run: { $0.askToChangeQueues("delete", [.notExclusive]) { .deleteQueue($0, ifEmpty: false, ifUnused: false) } })
+        run: { $0.askToChangeQueues("delete", deleteChecks) { .deleteQueue($0, ifEmpty: false, ifUnused: false) } })
 
     static let undo = Action(
         name: "undo", defaultKeys: ["u"], label: "undo",

@@ -20,6 +20,11 @@ struct QueueCheck: Sendable {
         queue.exclusive == true ? "the queue is exclusive to the connection that declared it" : nil
     }
 
+    /// For actions over the management API. The embedded broker is asked without URLs.
+    static let addressable = QueueCheck { queue, state in
+        state.isEmbedded ? nil : queue.vhost.urlProblem ?? queue.name.urlProblem ?? queue.name.amqpProblem
+    }
+
     static let reachable = QueueCheck { queue, state in
         if queue.isDown {
             return queue.state == "minority"
