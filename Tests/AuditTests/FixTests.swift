@@ -1,3 +1,4 @@
+import AMQP
 import AMQPClient
 import AMQPServer
 import Audit
@@ -58,6 +59,23 @@ struct FixTests {
             try await plot.quorum("dead", ["x-max-length": 5])
             #expect(try await changes(of: .deadLetterAtMostOnce, in: plot) == [])
             #expect(try await changes(of: .dropHead, in: plot) == [])
+        }
+    }
+
+    @Test("every fix that is offered is accepted, also beside names that the broker keeps for itself or finds too long")
+    func isAccepted() async throws {
+        try await withPlot { plot in
+            let expiring = QueueSettings(arguments: ["x-message-ttl": 1_000])
+            for name in ["plain", "taken", String(repeating: "n", count: 250)] {
+                try await plot.declare(name, expiring)
+            }
+            try await plot.channel().call(QueueDeclare(queue: "taken.dead-letters", exclusive: true))
+            try await plot.deadLettering("reserved", to: "amq.dead")
+            try await plot.exchange("unbound")
+            try await plot.exchange("unbound.unrouted", to: "caught")
+            let changes = AuditReport(try await Survey.read(plot.endpoint)).findings.flatMap(\.changes)
+            for change in changes { try await change.send(to: plot.endpoint) }
+            #expect(try await plot.endpoint.queue(vhost: "shop", name: "plain").policy == "audit.queue.plain")
         }
     }
 

@@ -23,7 +23,7 @@ extension Auditor {
         return Finding(
             rule: rule, severity: severity, path: Path([first] + behind),
             subject: Finding.Subject(kind: .exchange, id: exchange.id), loss: loss, remedy: remedy,
-            changes: survey.isLive ? changes : [], queues: queues)
+            changes: offered(changes), queues: queues)
     }
 
     private func unbound(_ exchange: Routing.Exchange) -> Finding? {

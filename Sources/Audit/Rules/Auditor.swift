@@ -8,6 +8,8 @@ struct Auditor {
     /// The queues that are audited.
     let queues: [QueueFacts]
     let queuesByID: [QueueID: QueueFacts]
+    /// The other queues: exclusive ones, and those of plugins.
+    private let unaudited: Set<QueueID>
     let consumers: [QueueID: [ConsumerInfo]]
     /// The channels whose consumers share one prefetch.
     let limitedChannels: Set<String>
@@ -23,6 +25,7 @@ struct Auditor {
         routing = Routing(survey, policies)
         queues = survey.queues.compactMap { QueueFacts($0, policies, on: survey.broker) }
         queuesByID = Dictionary(queues.map { ($0.id, $0) }) { $1 }
+        unaudited = Set(survey.queues.map(\.id)).subtracting(queuesByID.keys)
         consumers = Dictionary(grouping: survey.consumers ?? []) { $0.queue ?? QueueID(vhost: "", name: "") }
         delayingVhosts = Set(survey.exchanges.filter { $0.type == "x-delayed-message" }.map(\.vhost))
         limitedChannels = Set(survey.channels.filter { $0.globalPrefetchCount ?? 0 > 0 }.map(\.name))
@@ -69,7 +72,41 @@ struct Auditor {
         return Finding(
             rule: rule, severity: severity, path: Path(steps + (behind ?? end)),
             subject: Finding.Subject(kind: .queue, id: queue.id), loss: loss, remedy: remedy,
-            changes: survey.isLive ? changes() : [], queues: [queue.id])
+            changes: offered(changes()), queues: [queue.id])
+    }
+
+    /// The changes of a fix; none for a file, and none if the broker would refuse one and leave the fix half made.
+    func offered(_ changes: @autoclosure () -> [Change]) -> [Change] {
+        guard survey.isLive else { return [] }
+        let changes = changes()
+        return changes.allSatisfy(isAccepted) ? changes : []
+    }
+
+    private func isAccepted(_ change: Change) -> Bool {
+        func canName(_ names: String...) -> Bool {
+            names.allSatisfy {
+                $0.utf8.count <= 255 && $0.amqpProblem == nil && (survey.broker.isEmbedded || $0.urlProblem == nil)
+            }
+        }
+        switch change {
+        case .declareQueue(let id, _):
+            return canName(id.vhost, id.name) && !id.name.hasPrefix("amq.") && !unaudited.contains(id)
+        case .declareFanout(let id):
+            let existing = routing.exchanges[id]?.info
+            let isEqual = existing.map { $0.type == "fanout" && $0.durable == true && $0.autoDelete != true }
+            return canName(id.vhost, id.name) && !id.name.hasPrefix("amq.") && isEqual != false
+        case .bind(let binding):
+            // The exchanges of plugins have rules of their own for a binding's key.
+            let type = routing.exchanges[ObjectID(vhost: binding.vhost, name: binding.source)]?.type ?? "fanout"
+            return canName(binding.vhost, binding.source, binding.destination)
+                && ["direct", "fanout", "topic", "headers"].contains(type)
+        case .setPolicy(let policy, _, _):
+            // Mirrors may come from an operator policy, but the broker checks each policy by itself.
+            return canName(policy.vhost, policy.name)
+                && (policy.definition["ha-sync-mode"] == nil || policy.definition["ha-mode"] != nil)
+        case .addMember(let id, _), .synchronise(let id): return canName(id.vhost, id.name)
+        case .spreadLeaders: return true
+        }
     }
 
     /// The change that gives one queue more settings; none if the broker has no policies.
