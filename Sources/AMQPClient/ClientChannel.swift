@@ -19,7 +19,7 @@ public final class ClientChannel: @unchecked Sendable {
 
     /// Called for each `basic.ack` and `basic.nack` in confirm mode: tag, multiple, and whether it is an ack.
     public var onConfirm: ((UInt64, Bool, Bool) -> Void)?
-    /// Called for each delivery.
+    /// Called for each delivery, and for the message behind each `basic.get-ok`.
     public var onDelivery: ((Delivery) -> Void)?
     /// Called for each message that the broker returned because no queue takes it; its confirm follows.
     public var onReturn: ((ClientMessage) -> Void)?
@@ -164,6 +164,10 @@ public final class ClientChannel: @unchecked Sendable {
             {
                 receiveReturn(frame.payload)
             } else if let method = try? Method.decode(frame.payload) {
+                if case .basicGetOK(let got) = method {
+                    content = PartialContent(tag: got.deliveryTag, isRedelivered: got.redelivered)
+                    keepAddress(UnsafeRawBufferPointer(rebasing: frame.payload.dropFirst(Self.getOKAddressOffset)))
+                }
                 receive(method)
             }
         case .header:
@@ -179,6 +183,9 @@ public final class ClientChannel: @unchecked Sendable {
             break
         }
     }
+
+    /// In `basic.get-ok`, the exchange and the routing key follow the method id, the tag and the flag `redelivered`.
+    private static let getOKAddressOffset = 4 + 8 + 1
 
     @inline(__always)
     private func receiveDeliver(_ payload: UnsafeRawBufferPointer) {

@@ -27,12 +27,13 @@ public final class ClientConnection: Sendable {
     /// Connects and logs in, on an event loop of `group` or of the process. If the broker sends nothing for two
     /// heartbeat intervals, even during the login, the connection ends and every pending call fails.
     public static func open(
-        _ uri: AMQPURI, on group: (any EventLoopGroup)? = nil, heartbeatSeconds: UInt16 = 10
+        _ uri: AMQPURI, on group: (any EventLoopGroup)? = nil, heartbeatSeconds: UInt16 = 10,
+        greeting: ClientGreeting = ClientGreeting()
     ) async throws(ClientError) -> ClientConnection {
         let loop = (group ?? MultiThreadedEventLoopGroup.singleton).next()
         // Unreadable TLS files fail before anything is connected.
         if let tls = uri.tls { _ = try tls.handler(host: uri.host) }
-        let wire = ClientWire(eventLoop: loop, uri: uri, heartbeatSeconds: heartbeatSeconds)
+        let wire = ClientWire(eventLoop: loop, uri: uri, heartbeatSeconds: heartbeatSeconds, greeting: greeting)
         do {
             let channel = try await ClientBootstrap(group: loop)
                 .connectTimeout(connectTimeout)

@@ -11,6 +11,8 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
     case unreachable(String)
     /// The broker closed the channel or the connection.
     case refused(code: UInt16, text: String)
+    /// The broker announced this cluster name, which the ``ClientGreeting`` does not accept.
+    case otherCluster(String)
     /// The connection ended without a reason from the broker.
     case disconnected
     /// The broker sent something that is not AMQP 0-9-1.
@@ -23,6 +25,7 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
         case .badTLS(let reason): "TLS cannot be used: \(reason)"
         case .unreachable(let reason): "no connection: \(reason)"
         case .refused(let code, let text): "the broker refused with \(code): \(text)"
+        case .otherCluster(let name): "the broker belongs to another cluster, \(name)"
         case .disconnected: "the broker closed the connection"
         case .protocolViolation(let what): "the broker sent \(what)"
         }

@@ -8,6 +8,7 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
 
     let eventLoop: any EventLoop
     private let uri: AMQPURI
+    private let greeting: ClientGreeting
     private let openPromise: EventLoopPromise<FieldTable>
     private var context: ChannelHandlerContext?
     private var serverProperties = FieldTable()
@@ -41,10 +42,12 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         }
     }
 
-    init(eventLoop: any EventLoop, uri: AMQPURI, heartbeatSeconds: UInt16) {
+    init(eventLoop: any EventLoop, uri: AMQPURI, heartbeatSeconds: UInt16, greeting: ClientGreeting = ClientGreeting())
+    {
         self.eventLoop = eventLoop
         self.heartbeatSeconds = heartbeatSeconds
         self.uri = uri
+        self.greeting = greeting
         openPromise = eventLoop.makePromise()
     }
 
@@ -180,14 +183,19 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
         switch method {
         case .connectionStart(let start):
             serverProperties = start.serverProperties
+            if let cluster = serverProperties["cluster_name"]?.text, !greeting.acceptsCluster(cluster) {
+                return end(.otherCluster(cluster))
+            }
             let capabilities: FieldTable = [
                 "authentication_failure_close": .boolean(true), "consumer_cancel_notify": .boolean(true),
                 "publisher_confirms": .boolean(true), "basic.nack": .boolean(true),
                 "connection.blocked": .boolean(true),
             ]
+            var properties: FieldTable = ["product": .string("Warren"), "capabilities": .table(capabilities)]
+            if let name = greeting.connectionName { properties["connection_name"] = .string(name) }
             send(
                 ConnectionStartOK(
-                    clientProperties: ["product": .string("Warren"), "capabilities": .table(capabilities)],
+                    clientProperties: properties,
                     mechanism: uri.hasExternalLogin ? "EXTERNAL" : "PLAIN",
                     response: uri.hasExternalLogin
                         ? [] : [0] + Array(uri.user.utf8) + [0] + Array(uri.password.utf8), locale: "en_US"),

@@ -11,7 +11,8 @@ import NIOHTTP1
 /// be reached from here.
 ///
 /// The shovel continues when this process ends, and deletes itself when all messages are moved. It cannot select or
-/// copy messages. It never moves to an exchange, because it would lose unroutable messages. A message with `CC` headers
+/// copy messages. It never moves to an exchange, because it would lose unroutable messages. It cannot stop at a
+/// queue's limit, and its consumer would delete an auto-delete queue. A message with `CC` headers
 /// is copied to those queues again.
 public struct ShovelMover: MessageMoving {
     /// Time between two checks of the shovel's progress.
@@ -27,11 +28,18 @@ public struct ShovelMover: MessageMoving {
     /// Moves messages; see ``MessageMoving``. Throws if a shovel cannot carry out the order, if the broker has no
     /// shovel plugin, or if it refuses.
     public func move(
-        _ order: MoveOrder, report: @escaping @Sendable (MoveTally) -> Void
+        _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
         guard case .queue(let target) = order.target, !order.holdsMessages, order.body == nil else {
             // To an exchange, a shovel would drop unroutable messages.
             throw .notBegun("the move", reason: "a shovel only moves all messages, and only to a queue")
+        }
+        let plan = try await MovePlan.read(order, at: endpoint)
+        if plan.isSourceAutoDelete {
+            throw .notBegun("the move", reason: "a shovel would delete the auto-delete queue \(order.from.name)")
+        }
+        if !plan.limits.isEmpty {
+            throw .notBegun("the move", reason: "a shovel would not stop at the limit of \(target)")
         }
         // The same name at every endpoint, so that there are never two shovels.
         let name = "warren.move.\(UInt32.random(in: .min ... .max))"
@@ -55,7 +63,6 @@ extension RemoteEndpoint {
         _ order: MoveOrder, to target: String, as name: String, every interval: Duration, patience: Duration,
         report: @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
-        _ = try await queue(vhost: order.from.vhost, name: target)
         let before = try await ready(order.from)
         if before == 0, order.count != MoveOrder.all { return MoveTally() }
         let id = ObjectID(vhost: order.from.vhost, name: name)
@@ -109,10 +116,7 @@ extension RemoteEndpoint {
     /// The number of ready messages. For a classic queue it is exact only in a reply without statistics, and RabbitMQ
     /// 3.10 has such replies only for lists.
     private func ready(_ id: QueueID) async throws(EndpointError) -> Int {
-        let request = QueuePageRequest(
-            pageSize: EndpointCapabilities.largestPage, nameFilter: id.name, vhost: id.vhost, withStatistics: false)
-        let listed = try await queues(request).items.first { $0.id == id }
-        let queue = if let listed { listed } else { try await queue(vhost: id.vhost, name: id.name) }
+        let queue = try await listedQueue(id, withStatistics: false)
         // Limited, because a broker may send any number and the difference of two must not overflow.
         return max(0, queue.messagesReady ?? 0)
     }

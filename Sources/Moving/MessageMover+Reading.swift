@@ -2,6 +2,7 @@ internal import AMQP
 internal import AMQPClient
 internal import Foundation
 public import Management
+internal import Synchronization
 
 extension MessageMover: MessageReading {
     /// Begins to read at the first address that answers; see ``MessageReading``.
@@ -11,7 +12,7 @@ extension MessageMover: MessageReading {
         switch order {
         case .tail(let order):
             let plan = try await TailPlan.read(order, at: endpoint)
-            return try await connect("the tail", in: order.exchange.vhost) { inbox in
+            return try await connect("the tail", to: order.exchange, at: endpoint, isStream: false) { inbox in
                 try await ExchangeTail.begin(order, plan, into: inbox, at: endpoint)
             }
         case .stream(let id, let start):
@@ -19,7 +20,7 @@ extension MessageMover: MessageReading {
             guard try await endpoint.queue(vhost: id.vhost, name: id.name).type == "stream" else {
                 throw .notBegun("reading", reason: "\(id.name) is not a stream")
             }
-            return try await connect("reading the stream", in: id.vhost) { inbox in
+            return try await connect("reading the stream", to: id, at: endpoint, isStream: true) { inbox in
                 try await StreamSource.begin(id.name, from: start, into: inbox)
             }
         }
@@ -27,22 +28,27 @@ extension MessageMover: MessageReading {
 
     /// Opens a connection for a source, and closes it again if the source does not begin.
     private func connect(
-        _ what: String, in vhost: String, _ begin: (Inbox) async throws -> any MessageSource
+        _ what: String, to object: ObjectID, at endpoint: any Inspecting, isStream: Bool,
+        _ begin: (Inbox) async throws -> any MessageSource
     ) async throws(EndpointError) -> any MessageSource {
+        if let problem = object.name.amqpProblem { throw .notBegun(what, reason: problem) }
+        let found = try await addresses()
+        // A read-only console reads streams too.
+        let proof = await BrokerProof(origin, at: endpoint, onlyReads: isStream)
         var failure = EndpointError.notBegun(what, reason: "no AMQP address is known")
-        for var uri in try await addresses() {
-            uri.virtualHost = vhost
+        for var uri in found {
+            uri.virtualHost = object.vhost
+            let route = [endpoint.address, "\(uri)", object.vhost]
             var connection: ClientConnection?
             do {
-                let opened = try await ClientConnection.open(uri)
+                let isProven = isStream && provenForStreams.withLock { $0.contains(route) }
+                let opened = try await proof.open(uri, isProven: isProven)
                 connection = opened
+                provenForStreams.withLock { _ = $0.insert(route) }
                 return try await begin(Inbox(opened, try await opened.openChannel()))
             } catch {
                 await connection?.close()
-                if let error = error as? EndpointError { throw error }
-                if case ClientError.refused(let code, let text) = error {
-                    throw .refused(what, reason: "\(code) \(text)")
-                }
+                if let refusal = EndpointError(ending: what, error) { throw refusal }
                 failure = .notBegun(what, reason: "\(error); --amqp names another address")
             }
         }

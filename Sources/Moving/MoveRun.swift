@@ -7,6 +7,8 @@ internal import NIOCore
 /// One move: a consumer on one connection, a publisher with confirms on another, both on one event loop. When RabbitMQ
 /// is short of memory, it stops reading connections that publish, and acknowledgements must still get through.
 ///
+/// An auto-delete queue is read with `basic.get`: the broker would delete it when the move's consumer leaves.
+///
 /// All state belongs to the loop.
 final class MoveRun: @unchecked Sendable {
     /// How long a queue may deliver nothing before it is asked whether anything is left.
@@ -21,6 +23,10 @@ final class MoveRun: @unchecked Sendable {
     private static let patience: TimeAmount = .seconds(30)
     /// How long a stopped move waits for confirms.
     private static let stopPatience: TimeAmount = .seconds(5)
+    /// How long the consumers of a full queue at the target may make no room.
+    private static let roomPatience: TimeAmount = .seconds(10)
+    /// Most `basic.get` without an answer.
+    private static let maxOpenGets = 32
     private static let reportInterval: TimeAmount = .milliseconds(200)
 
     private let order: MoveOrder
@@ -28,9 +34,19 @@ final class MoveRun: @unchecked Sendable {
     private let user: String?
     private let source: ClientChannel
     private let target: ClientChannel
+    private let meter: QueueMeter
+    private let usesGet: Bool
+    /// Why the order's count is lower than the user's; nil if it is not.
+    private let cutShort: String?
     private let report: @Sendable (MoveTally) -> Void
 
     private var ledger: MoveLedger
+    private var room: TargetRoom
+    /// Why the first postponed delivery waits; nil if it waits only for the window.
+    private var shortage: TargetRoom.Shortage?
+    private var isMeasuring = false
+    /// The `basic.get` that were sent, those without an answer, and whether one found the queue empty.
+    private var gets = (sent: 0, open: 0, foundEmpty: false)
     private var isTaking = true
     private var isStopped = false
     private var isFinished = false
@@ -39,7 +55,7 @@ final class MoveRun: @unchecked Sendable {
     private var failure: ClientError?
     private var problem: String?
     private var isAsking = false
-    /// Deliveries that arrived while the window was full.
+    /// Deliveries that arrived while the window or the target was full.
     private var postponed = CircularBuffer<KeptDelivery>()
     private var heardAt = NIODeadline.now()
     /// `heardAt` when the queue last said that it has no messages left.
@@ -57,13 +73,16 @@ final class MoveRun: @unchecked Sendable {
     private static let editedAmong = 200
 
     init(
-        _ order: MoveOrder, user: String?, source: ClientChannel, target: ClientChannel,
-        report: @escaping @Sendable (MoveTally) -> Void
+        _ order: MoveOrder, user: String?, source: ClientChannel, target: ClientChannel, room: TargetRoom,
+        meter: QueueMeter, cutShort: String?, report: @escaping @Sendable (MoveTally) -> Void
     ) {
         self.order = order
         self.user = user
         self.source = source
         self.target = target
+        self.room = room
+        self.meter = meter
+        self.cutShort = cutShort
         self.report = report
         prefetch =
             if order.body != nil { Self.editedAmong } else if !order.selection.isEmpty {
@@ -71,7 +90,10 @@ final class MoveRun: @unchecked Sendable {
             } else {
                 min(order.count, order.keeps ? MoveOrder.lookedAtLimit : MoveOrder.window)
             }
-        ledger = MoveLedger(keeps: order.keeps, allowance: order.holdsMessages ? nil : order.count - prefetch)
+        // A prefetch of 0 would mean no limit.
+        usesGet = room.plan.isSourceAutoDelete || order.count == 0
+        let isBounded = order.holdsMessages || usesGet
+        ledger = MoveLedger(keeps: order.keeps, allowance: isBounded ? nil : order.count - prefetch)
     }
 
     /// Moves messages until the order is done. Cancelling the task ends the move in order.
@@ -90,11 +112,19 @@ final class MoveRun: @unchecked Sendable {
         await onLoop { [self] in listen() }
         do throws(ClientError) {
             try await target.call(ConfirmSelect())
-            try await source.call(BasicQos(prefetchCount: UInt16(clamping: prefetch)))
-            try await source.call(BasicConsume(queue: order.from.name, consumerTag: Self.consumerTag))
+            if usesGet {
+                await onLoop { [self] in getMore() }
+            } else {
+                try await source.call(BasicQos(prefetchCount: UInt16(clamping: prefetch)))
+                try await source.call(BasicConsume(queue: order.from.name, consumerTag: Self.consumerTag))
+            }
             await wait { [self] in hasEnough }
             await onLoop { [self] in stopTaking() }
-            try await source.call(BasicCancel(consumerTag: Self.consumerTag))
+            if usesGet {
+                await wait { [self] in gets.open == 0 || failure != nil }
+            } else {
+                try await source.call(BasicCancel(consumerTag: Self.consumerTag))
+            }
             // Acknowledge the confirmed messages before waiting for the others: messages that are not acknowledged when the
             // process ends are at both places.
             await onLoop { [self] in acknowledgeConfirmed() }
@@ -117,14 +147,12 @@ final class MoveRun: @unchecked Sendable {
 
     private func listen() {
         source.onDelivery = { [self] delivery in
-            if isTaking, isFull || !postponed.isEmpty {
-                postponed.append(KeptDelivery(delivery))
-                steer()
-            } else {
-                take(delivery)
-            }
+            if usesGet { gets.open -= 1 }
+            let mustWait = isTaking && (isFull || !postponed.isEmpty)
+            if mustWait || !take(delivery) { postponed.append(KeptDelivery(delivery)) }
+            steer()
         }
-        source.onBatchEnd = { [self] in wake() }
+        source.onBatchEnd = { [self] in goOn() }
         source.onCancel = { [self] _ in end(because: "its queue was deleted") }
         target.onReturn = { [self] in comeBack($0) }
         target.onConfirm = { [self] number, multiple, isConfirm in
@@ -132,12 +160,8 @@ final class MoveRun: @unchecked Sendable {
             acknowledge(ledger.answer(number, multiple: multiple, isConfirm: isConfirm))
             if ledger.isRefused { end(because: "the new place refuses messages; it may be full") }
         }
-        target.onBatchEnd = { [self] in
-            while !isFull, let next = postponed.popFirst() { next.give(to: take) }
-            steer()
-            wake()
-        }
-        target.onWritable = { [self] in steer() }
+        target.onBatchEnd = { [self] in goOn() }
+        target.onWritable = { [self] in goOn() }
         for channel in [source, target] {
             channel.onEnd = { [self] error in
                 failure = failure ?? error
@@ -150,21 +174,76 @@ final class MoveRun: @unchecked Sendable {
     /// Whether the window is full: its messages may be at both places if the process is killed.
     private var isFull: Bool { ledger.unsettled >= MoveOrder.window }
 
-    private func take(_ delivery: ClientChannel.Delivery) {
-        heardAt = .now()
-        guard isTaking, ledger.taken < order.count, ledger.tally.seen < prefetch || !order.holdsMessages else {
-            return ledger.hold(delivery.tag, .surplus)
+    /// Takes the postponed deliveries that can go now, and asks for more.
+    private func goOn() {
+        while !isFull, shortage == nil, let next = postponed.first {
+            next.give { if take($0) { postponed.removeFirst() } }
         }
+        // A queue that was just found full is measured again at the next tick.
+        if shortage?.reason == nil { measure() }
+        if gets.sent > 0 { getMore() }
+        steer()
+        wake()
+    }
+
+    /// Publishes or holds a delivery. Returns false if it must wait for room at the target.
+    private func take(_ delivery: ClientChannel.Delivery) -> Bool {
         do throws(WireError) {
-            if let reason = try passOn(delivery) { ledger.hold(delivery.tag, reason) }
+            if !isTaking || ledger.taken >= order.count || order.holdsMessages && ledger.tally.seen >= prefetch {
+                ledger.hold(delivery.tag, .surplus)
+            } else if let reason = try passOn(delivery) {
+                ledger.hold(delivery.tag, reason)
+            }
         } catch {
             ledger.hold(delivery.tag, .unroutable)
             end(because: "a message has properties that cannot be read")
         }
-        steer()
+        guard isTaking, let shortage else {
+            heardAt = .now()
+            return true
+        }
+        if let reason = shortage.reason, !shortage.mayPass || NIODeadline.now() - heardAt > Self.roomPatience {
+            end(because: reason)
+        }
+        return false
     }
 
-    /// Publishes a message at its new place; returns the reason if it stays.
+    /// Measures the queue that lacks room, once all published messages count in its length.
+    private func measure() {
+        guard wantsMore, !isMeasuring, ledger.unanswered == 0, let queue = shortage?.queue else { return }
+        isMeasuring = true
+        Task { [self, withBytes = room.needsBytes(of: queue)] in
+            do throws(EndpointError) {
+                let length = try await meter.measure(queue, withBytes: withBytes)
+                await onLoop { [self] in
+                    room.record(length, of: queue)
+                    (isMeasuring, shortage) = (false, nil)
+                    if !isFinished { goOn() }
+                }
+            } catch {
+                let reason = if case .notBegun(_, let reason) = error { reason } else { error.message }
+                await onLoop { [self] in if wantsMore { end(because: reason) } }
+            }
+        }
+    }
+
+    /// Sends `basic.get` while the new place keeps up, and no more of them than a consumer would get deliveries.
+    private func getMore() {
+        while wantsMore, !gets.foundEmpty, gets.open < Self.maxOpenGets, !isFull, postponed.isEmpty,
+            gets.sent < (order.holdsMessages ? prefetch : order.count), gets.sent == 0 || target.isWritable
+        {
+            gets.sent += 1
+            gets.open += 1
+            source.ask(BasicGet(queue: order.from.name)) { [self] reply in
+                // The message follows `basic.get-ok`.
+                if case .success(.basicGetOK) = reply { return }
+                gets.open -= 1
+                gets.foundEmpty = true
+            }
+        }
+    }
+
+    /// Publishes a message at its new place; returns the reason if it stays. Sets `shortage` if it must wait.
     private func passOn(_ delivery: ClientChannel.Delivery) throws(WireError) -> MoveLedger.Reason? {
         let message = delivery.message
         if let other = try ContentHeaderScan(payload: message.header).userID,
@@ -187,6 +266,10 @@ final class MoveRun: @unchecked Sendable {
         case .origin: break
         }
         let body = order.body
+        shortage = room.reserve(
+            exchange: place.exchange, key: place.key, headerBytes: message.header.count,
+            bodyBytes: body?.count ?? message.body.count)
+        guard shortage == nil else { return nil }
         properties.reset()
         try ContentHeader.rewriteProperties(of: message.header, into: &properties, Self.change)
         func publish(_ body: UnsafeRawBufferPointer) {
@@ -277,7 +360,7 @@ final class MoveRun: @unchecked Sendable {
         isFinished = true
         ledger.abandon()
         var tally = ledger.tally
-        tally.problem = problem ?? failure.map { "\($0)" }
+        tally.problem = problem ?? failure.map { "\($0)" } ?? (tally.seen >= order.count ? cutShort : nil)
         return tally
     }
 
@@ -290,6 +373,7 @@ final class MoveRun: @unchecked Sendable {
     /// Whether nothing more is to be taken from the queue.
     private var hasEnough: Bool {
         if isStopped || failure != nil || problem != nil || isExhausted || ledger.taken >= order.count { return true }
+        if gets.foundEmpty, gets.open == 0, postponed.isEmpty { return true }
         return order.holdsMessages ? ledger.tally.seen >= prefetch : ledger.tally.seen >= order.count
     }
 
@@ -324,11 +408,12 @@ final class MoveRun: @unchecked Sendable {
     private func tick() {
         guard !isFinished else { return }
         lookForMore()
+        measure()
         if wantsMore, ledger.unanswered > 0, hasWaitedEnough {
             end(because: "nothing was confirmed for \(Self.patience.nanoseconds / 1_000_000_000) s")
         }
         var tally = ledger.tally
-        tally.waitsFor = target.blockedReason.map { "the broker takes no messages now: \($0)" }
+        tally.waitsFor = target.blockedReason.map { "the broker takes no messages now: \($0)" } ?? shortage?.reason
         if tally != reported {
             reported = tally
             report(tally)
@@ -340,11 +425,13 @@ final class MoveRun: @unchecked Sendable {
     /// If the queue has delivered nothing for a while, asks whether messages are left.
     private func lookForMore() {
         let silence = NIODeadline.now() - heardAt
-        guard wantsMore, !isAsking, ledger.unanswered == 0, silence > Self.quiet else { return }
+        guard wantsMore, !usesGet, !isAsking, postponed.isEmpty, ledger.unanswered == 0, silence > Self.quiet else {
+            return
+        }
         isAsking = true
         source.ask(QueueDeclare(queue: order.from.name, passive: true)) { [self] reply in
             isAsking = false
-            guard wantsMore, case .success(.queueDeclareOK(let queue)) = reply else { return }
+            guard wantsMore, postponed.isEmpty, case .success(.queueDeclareOK(let queue)) = reply else { return }
             if queue.messageCount == 0 {
                 // The answer may overtake deliveries. So the queue must say it twice, and none may come in between.
                 isExhausted = emptySince == heardAt

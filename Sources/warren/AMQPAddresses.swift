@@ -2,6 +2,9 @@ import AMQPClient
 import Management
 import ManagementClient
 
+/// Returns the AMQP addresses that reach the console's broker, each with this vhost or else with its own.
+typealias ProvenAddresses = @Sendable (_ vhost: String?) async throws(EndpointError) -> [AMQPURI]
+
 /// The AMQP addresses of a broker: those that the user gave, else the listeners that the broker reports.
 struct AMQPAddresses: Sendable {
     /// A management endpoint with its URL and credentials.
@@ -36,6 +39,13 @@ struct AMQPAddresses: Sendable {
             if address.user.isEmpty { (address.user, address.password) = (user, password) }
             return address
         }
+    }
+
+    /// The addresses for a dialog, while the console uses this endpoint; nil if none is known.
+    func describe(at endpoint: String, _ overview: Overview?) -> String? {
+        guard named.isEmpty else { return named.map(\.description).joined(separator: " or ") }
+        guard let overview, let place = places.first(where: { $0.endpoint.address == endpoint }) else { return nil }
+        return try? address(at: place, in: overview).description
     }
 
     private func address(at place: Place, in overview: Overview) throws(EndpointError) -> AMQPURI {

@@ -38,6 +38,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         var endpoint = running.endpoint
         endpoint.onPurge = { _, queue in workload.purged(queue) }
         let traffic = Task { await workload.run() }
+        settings.amqpAddress = running.amqpDescription
         let embedded = ConsoleBroker(
             endpoints: [endpoint], settings: settings, interval: display.interval ?? .seconds(1),
             mover: try running.mover(), drills: try running.drills())

@@ -42,16 +42,12 @@ struct BrokerDrills: DrillRunning {
     let management: [DrillTarget.Endpoint]
     /// The vhost of the context; nil for that of the addresses.
     var vhost: String?
-    let addresses: @Sendable () async throws(EndpointError) -> [AMQPURI]
+    let addresses: ProvenAddresses
 
     func run(_ drill: Drill, progress: @escaping @Sendable (DrillReport) -> Void) async -> DrillReport {
         var report = DrillReport(drill)
         do throws(EndpointError) {
-            let nodes = try await addresses().map { address in
-                var address = address
-                address.virtualHost = vhost ?? address.virtualHost
-                return address
-            }
+            let nodes = try await addresses(vhost)
             guard !nodes.isEmpty else {
                 throw .notBegun("the drill", reason: "the broker has no AMQP port without TLS")
             }

@@ -97,12 +97,21 @@ struct RemoteTarget {
         settings.lock = lock
         settings.isReadOnly = settings.isReadOnly || context?.isReadOnly == true
         settings.queues.vhost = context?.vhost
-        let probe = amqp.named.isEmpty ? nil : CanaryProbe(addresses: amqp.find)
+        settings.amqpAddress = amqp.describe
+        let mover = MessageMover(
+            fallback: ShovelMover(endpoints: endpoints), origin: amqp.named.isEmpty ? .listeners : .user,
+            addresses: amqp.find)
+        let proven: ProvenAddresses = { [endpoints] vhost throws(EndpointError) in
+            // If no endpoint answers, the proof says so.
+            let place = (try? await RemoteEndpoint.firstOverview(of: endpoints).place) ?? 0
+            return try await mover.provenAddresses(in: vhost, at: endpoints[place])
+        }
+        let probe = amqp.named.isEmpty ? nil : CanaryProbe(addresses: proven)
         settings.canary = probe.map { _ in CanaryProbe.name() }
         return ConsoleBroker(
             endpoints: endpoints, settings: settings, interval: display.interval ?? context?.refresh ?? .seconds(1),
-            mover: MessageMover(fallback: ShovelMover(endpoints: endpoints), addresses: amqp.find), probe: probe,
-            drills: BrokerDrills(management: endpoints, vhost: context?.vhost, addresses: amqp.find))
+            mover: mover, probe: probe,
+            drills: BrokerDrills(management: endpoints, vhost: context?.vhost, addresses: proven))
     }
 
     private static func token(from source: PasswordSource, first: String?) -> BearerToken {

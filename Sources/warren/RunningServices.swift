@@ -51,13 +51,18 @@ struct RunningServices: Sendable {
     /// Creates the mover for messages of this broker.
     func mover() throws -> MessageMover {
         let addresses = try amqpAddresses.map { try AMQPURI("amqp://\($0)") }
-        return MessageMover { () throws(EndpointError) in addresses }
+        return MessageMover(origin: .thisProcess) { () throws(EndpointError) in addresses }
+    }
+
+    /// The AMQP addresses for the console's dialogs; see `ConsoleSettings.amqpAddress`.
+    var amqpDescription: @Sendable (String, Overview?) -> String? {
+        { [first = amqpAddresses.first] _, _ in first }
     }
 
     /// Runs drills on this broker for the console.
     func drills() throws -> BrokerDrills {
         let addresses = try amqpAddresses.map { try AMQPURI("amqp://\($0)") }
-        return BrokerDrills(management: [endpoint]) { () throws(EndpointError) in addresses }
+        return BrokerDrills(management: [endpoint]) { _ throws(EndpointError) in addresses }
     }
 
     /// "HOST:PORT" of each node's management API.

@@ -41,6 +41,7 @@ struct WarrenCommand: AsyncParsableCommand, ConsoleHost {
         let running = try await ConsoleSession.beforeScreen(isEphemeral: broker.data == nil) {
             try await broker.start(defaultPort: 5672, tls: broker.tls.load(log), log: log)
         }
+        settings.amqpAddress = running.amqpDescription
         let embedded = ConsoleBroker(
             endpoints: [running.endpoint], settings: settings, interval: display.interval ?? .seconds(1),
             mover: try running.mover(), drills: try running.drills())

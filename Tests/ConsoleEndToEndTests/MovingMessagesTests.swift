@@ -1,3 +1,4 @@
+import AMQP
 import AMQPClient
 import Foundation
 import Management
@@ -86,10 +87,14 @@ struct SelectedMoveTests {
         // Many of these messages come last: their acknowledgements are sent right before the channel closes.
         let wanted = (1...2_000).count { "\($0)".contains("19") }
         let uri = try AMQPURI(broker.uri)
-        let tally = try await MessageMover { () in [uri] }.move(
+        let url = try EndpointURL(try #require(broker.managementURL))
+        let endpoint = try RemoteEndpoint(url, credentials: Credentials(for: url, environment: [:]), limits: .patient)
+        let mover = MessageMover { () in [uri] }
+        try await doesNoHarm(mover, endpoint, uri: broker.uri)
+        let tally = try await mover.move(
             MoveOrder(
                 from: QueueID(vhost: "/", name: "here"), to: .queue("there"), count: wanted,
-                selection: MessageSelection([.text("19")]))
+                selection: MessageSelection([.text("19")])), at: endpoint
         ) { _ in }
         #expect(tally.moved == wanted)
         #expect(tally.problem == nil)
@@ -98,8 +103,6 @@ struct SelectedMoveTests {
         }
         #expect(try Clients.look(at: "there", at: broker.uri).ready == wanted)
         // On 4.3 a reject would have counted as a failed delivery, of which 20 delete a message.
-        let url = try EndpointURL(try #require(broker.managementURL))
-        let endpoint = try RemoteEndpoint(url, credentials: Credentials(for: url, environment: [:]), limits: .patient)
         let stayed = try await endpoint.getMessages(vhost: "/", queue: "here", count: 1, mode: .requeue, truncate: nil)
         await endpoint.shutdown()
         guard case .object(let headers)? = stayed.first?.properties["headers"] else {
@@ -107,6 +110,31 @@ struct SelectedMoveTests {
             return
         }
         #expect(headers["x-acquired-count"] == 1 && headers["x-delivery-count"] == nil, "\(headers)")
+    }
+
+    /// Moves from an auto-delete queue that no URL can address, to queues whose limits the statistics do not show yet.
+    private func doesNoHarm(_ mover: MessageMover, _ endpoint: RemoteEndpoint, uri: String) async throws {
+        let connection = try await ClientConnection.open(AMQPURI(uri))
+        try await connection.openChannel().call(QueueDeclare(queue: ".", durable: true, autoDelete: true))
+        await connection.close()
+        try Clients.publish(100, to: ".", at: uri)
+        try Clients.declare("short", durable: true, at: uri)
+        try Clients.declareQuorum("small", at: uri)
+        let limits = [("short", "max-length", 7), ("small", "max-length-bytes", 1_000)]
+        var left = 100
+        for (queue, setting, limit) in limits {
+            try Clients.publish(2, to: queue, at: uri)
+            try await endpoint.setPolicy(
+                PolicyInfo(vhost: "/", name: queue, pattern: "^\(queue)$", definition: [setting: .integer(limit)]))
+            let order = MoveOrder(from: QueueID(vhost: "/", name: "."), to: .queue(queue), count: MoveOrder.all)
+            let tally = try await mover.move(order, at: endpoint) { _ in }
+            #expect(tally.moved >= 5 && tally.problem?.hasPrefix("\(queue) is full") == true, "\(tally)")
+            #expect(try Clients.look(at: queue, at: uri).ready == 2 + tally.moved)
+            left -= tally.moved
+            try await eventually("the others in their queue") {
+                try Clients.look(at: ".", at: uri).ready == left ? true : nil
+            }
+        }
     }
 }
 
@@ -125,6 +153,29 @@ struct ShovelTests {
         try await terminal.wait(forText: "about 2,000 messages moved by a shovel")
         let found = try values.takeOut(of: "there")
         #expect(found.missing == 0 && found.twice == 0 && found.changed == 0, "\(found.first ?? "")")
+        try await importsInOrder(broker)
+    }
+
+    /// An import starts its shovel after its quorum queue exists, and sets a limit after the policy that outranks it.
+    private func importsInOrder(_ broker: TestBroker) async throws {
+        try Clients.declare("kept", durable: true, at: broker.uri)
+        try Clients.publish(20, to: "kept", at: broker.uri)
+        let folder = try TemporaryFolder()
+        try """
+        {"queues": [{"vhost": "/", "name": "fed", "arguments": {"x-queue-type": "quorum"}}],
+         "parameters": [{"vhost": "/", "component": "shovel", "name": "feed", "value":
+            {"src-uri": "amqp://", "src-queue": "fed", "dest-uri": "amqp://", "dest-queue": "there"}}],
+         "policies": [
+            {"vhost": "/", "name": "a-all", "pattern": "^ke", "priority": 0, "definition": {"max-length": 1}},
+            {"vhost": "/", "name": "z-own", "pattern": "^kept$", "priority": 1, "definition": {"max-length": 99}}]}
+        """.write(toFile: folder.path + "/file.json", atomically: true, encoding: .utf8)
+        let url = try #require(broker.managementURL)
+        let outcome = try Command.run(
+            [Repository.warren, "definitions", "import", "--connect", url, folder.path + "/file.json", "--yes"],
+            environment: ["XDG_STATE_HOME": folder.path])
+        // The import compares again, and would find a classic queue.
+        #expect(outcome.status == 0, "\(outcome.output)\(outcome.errors)")
+        #expect(try Clients.look(at: "kept", at: broker.uri).ready == 20)
     }
 
     @Test("without the plugin it is refused, with the reason", arguments: RabbitMQRelease.available(.v3_10, .v4_3))

@@ -7,6 +7,7 @@ struct FixtureEndpoint: Inspecting {
     var policyList: [PolicyInfo] = []
     /// The queues that can be read one by one.
     var readable: [QueueInfo] = []
+    var queueList = Fixture.queues(step: 0)
     var channelList = Fixture.channels
     var totals = Fixture.overview(step: 0)
 
@@ -16,7 +17,7 @@ struct FixtureEndpoint: Inspecting {
 
     func nodes() -> [NodeInfo] { Fixture.nodes }
 
-    func queues(_ request: QueuePageRequest) -> Page<QueueInfo> { Page(whole: Fixture.queues(step: 0)) }
+    func queues(_ request: QueuePageRequest) -> Page<QueueInfo> { Page(whole: queueList) }
 
     func queue(vhost: String, name: String) throws(EndpointError) -> QueueInfo {
         if let queue = readable.first(where: { $0.id == QueueID(vhost: vhost, name: name) }) { return queue }

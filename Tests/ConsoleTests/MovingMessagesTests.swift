@@ -155,33 +155,48 @@ struct MovingMessagesTests {
         #expect(state.receipt?.text == "edit: the message is no longer in the queue; publish a new one")
     }
 
-    /// Says that it has moved one message.
-    private struct Mover: MessageMoving {
-        func move(_ order: MoveOrder, report: @escaping @Sendable (MoveTally) -> Void) -> MoveTally {
-            var tally = MoveTally()
-            tally.moved = 1
-            return tally
-        }
-    }
-
-    @Test("nothing is moved into a stream, which would drop headers, also if the console has not listed it")
-    func streams() async throws {
-        let queues = [("attic", "classic"), ("audit", "stream")].map { name, type in
+    @Test("nothing is moved into a stream, which would drop headers, nor under a name that AMQP takes for another")
+    func refusedTargets() async throws {
+        var endpoint = FixtureEndpoint()
+        endpoint.queueList += [("attic", "classic"), ("journal", "stream"), ("attic\n", "classic")].map { name, type in
             var queue = QueueInfo(vhost: "/", name: name)
             queue.type = type
             return queue
         }
-        let endpoint = FixtureEndpoint(readable: queues)
-        func move(to target: MoveOrder.Target) async throws(EndpointError) -> Int {
-            try await Mover().move(MoveOrder(from: Self.invoices, to: target, count: 1), at: endpoint) { _ in }.moved
+        func plan(to queue: String) async throws(EndpointError) -> MovePlan {
+            try await MovePlan.read(MoveOrder(from: Self.invoices, to: .queue(queue), count: 1), at: endpoint)
         }
-        #expect(try await move(to: .queue("attic")) == 1)
-        #expect(try await move(to: .origin) == 1)
-        let reason = "audit is a stream and drops headers that are lists or tables"
-        await #expect(throws: EndpointError.notBegun("the move", reason: reason)) {
-            try await move(to: .queue("audit"))
+        #expect(try await plan(to: "attic").limits.isEmpty)
+        let reasons = [
+            "journal": "journal is a stream and drops headers that are lists or tables",
+            "attic\n": "RabbitMQ drops line breaks from a name, and would use another object",
+            "gone": "queue 'gone' in vhost '/' does not exist, or this user may not see it",
+        ]
+        for (queue, reason) in reasons {
+            await #expect(throws: EndpointError.notBegun("the move", reason: reason)) { try await plan(to: queue) }
         }
-        await #expect(throws: EndpointError.self) { try await move(to: .queue("gone")) }
+    }
+
+    @Test("the form names the AMQP address")
+    func address() throws {
+        var settings = try Fixture.console(monitor: Fixture.objects()).settings
+        settings.amqpAddress = { _, _ in "mq.example:5672" }
+        var state = ConsoleState(
+            settings: settings, monitor: Fixture.objects(), size: Size(columns: 80, rows: 24), panel: .queues)
+        _ = state.update(.monitor(Fixture.objects()), at: state.now)
+        _ = state.press(["M"])
+        #expect(state.render().text.contains("over AMQP at mq.example:5672"))
+    }
+
+    @Test("a queue that no URL can address can be moved from, but not purged, deleted or read")
+    func dotQueue() throws {
+        let queue = Fixture.queue(".", "classic", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
+        let broker = EndpointCapabilities(product: .rabbitMQ, version: "4.3.6")
+        let state = try Fixture.console(monitor: Fixture.monitor(queues: [queue], capabilities: broker))
+        for action in [Action.purgeQueue, .deleteQueue, .getMessages] {
+            #expect(state.refusal(of: action) == "no URL can address the name '.'")
+        }
+        #expect(state.refusal(of: .move) == nil)
     }
 
     @Test("a move whose process was killed is told of once, with the messages that are at both places")

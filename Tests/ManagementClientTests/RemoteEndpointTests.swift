@@ -37,6 +37,55 @@ import Testing
         }
     }
 
+    @Test("no request is sent with a name that the server would take for another path", arguments: [".", "..", ""])
+    func unaddressable(name: String) async throws {
+        try await withEndpoint({ _ in .json("", status: 204) }) { endpoint, server in
+            let binding = BindingInfo(vhost: "/", source: "x", destination: "q", propertiesKey: name)
+            let policy = PolicyInfo(vhost: "/", name: name, pattern: "", definition: [:])
+            let calls: [() async throws -> Any] = [
+                { try await endpoint.purgeQueue(vhost: "/", name: name) as Any },
+                { try await endpoint.purgeQueue(vhost: name, name: "q") as Any },
+                { try await endpoint.deleteQueue(vhost: "/", name: name, ifEmpty: true, ifUnused: false) },
+                { try await endpoint.queue(vhost: "/", name: name) },
+                { try await endpoint.bindings(.toQueue(QueueID(vhost: "/", name: name))) },
+                { try await endpoint.deleteExchange(vhost: name, name: "x", ifUnused: false) },
+                { try await endpoint.unbind(binding) },
+                { try await endpoint.deleteVhost(name: name) },
+                { try await endpoint.setPolicy(policy) },
+                { try await endpoint.clear([Setting.ID(.permission, vhost: name, name: "app")]) },
+                { try await endpoint.clear([Setting.ID(.user, vhost: "", name: name)]) },
+                { try await endpoint.clearRuntimeParameter(component: "shovel", policy.id) },
+                { try await endpoint.closeConnection(name: name, reason: "") },
+            ]
+            for call in calls {
+                let error = await #expect(throws: EndpointError.self) { _ = try await call() }
+                #expect(error?.message.contains("did not begin: no URL can address") == true)
+            }
+            #expect(server.requests.isEmpty)
+        }
+    }
+
+    @Test("a queue with a line break in its name is not deleted, because RabbitMQ would delete the one without it")
+    func lineBreak() async throws {
+        try await withEndpoint({ _ in .json("", status: 204) }) { endpoint, server in
+            func delete(_ name: String) async throws {
+                try await endpoint.deleteQueue(vhost: "/", name: name, ifEmpty: false, ifUnused: false)
+            }
+            for name in ["a\n", "a\rb"] { await #expect(throws: EndpointError.self) { try await delete(name) } }
+            for name in ["a%0A", "...", "a/../b"] { try await delete(name) }
+            let paths = ["a%250A", "...", "a%2F..%2Fb"]
+            #expect(server.requests.map(\.line) == paths.map { "DELETE /api/queues/%2F/\($0)" })
+        }
+    }
+
+    @Test("the default exchange has the empty name, also where LavinMQ lists it as amq.default")
+    func defaultExchange() async throws {
+        let list = #"[{"vhost": "/", "name": "amq.default", "type": "direct"}, {"vhost": "/", "name": "amq.topic"}]"#
+        try await withEndpoint({ _ in .json(list) }) { endpoint, _ throws in
+            #expect(try await endpoint.everyExchange(vhost: nil).map(\.name) == ["", "amq.topic"])
+        }
+    }
+
     @Test("the topic permission on the default exchange is not cleared by the path that clears all of them")
     func topicPermissionWithoutExchange() async throws {
         try await withEndpoint({ _ in .json("", status: 204) }) { endpoint, server in
@@ -485,13 +534,15 @@ import Testing
     }
 
     @Test("what a shovel would lose or cannot do is refused before the broker is asked for anything")
-    func shovelLimits() async {
+    func shovelLimits() async throws {
+        let url = try EndpointURL("http://127.0.0.1:1")
+        let endpoint = try RemoteEndpoint(url, credentials: Credentials(for: url, environment: [:]))
         let queue = QueueID(vhost: "/", name: "here")
         var copy = MoveOrder(from: queue, to: .queue("there"), count: 1)
         copy.keeps = true
         for order in [copy, MoveOrder(from: queue, to: .exchange("amq.fanout"), count: MoveOrder.all)] {
             let error = await failure { () async throws(EndpointError) in
-                try await ShovelMover(endpoints: []).move(order) { _ in }
+                try await ShovelMover(endpoints: []).move(order, at: endpoint) { _ in }
             }
             #expect(error?.message == "the move did not begin: a shovel only moves all messages, and only to a queue")
         }
@@ -500,25 +551,53 @@ import Testing
     private static let wholeQueue = MoveOrder(
         from: QueueID(vhost: "/", name: "here"), to: .queue("there"), count: MoveOrder.all)
 
+    /// The answers of a broker with the queues "here" and "there", each with these fields.
+    private static func shovelEnds(
+        _ request: ScriptedServer.Request, _ fields: String = #""auto_delete": false"#
+    ) -> ScriptedServer.Reply {
+        if request.line.hasSuffix("overview") { return .json(rabbit) }
+        guard request.line.hasPrefix("GET /api/queues/%2F?") else { return .json("[]") }
+        return .json(#"[{"vhost": "/", "name": "here", \#(fields)}, {"vhost": "/", "name": "there", \#(fields)}]"#)
+    }
+
+    @Test(
+        "no shovel reads an auto-delete queue or fills a limited one",
+        arguments: [
+            (#""auto_delete": true"#, "a shovel would delete the auto-delete queue here"),
+            (
+                #""auto_delete": false, "arguments": {"x-max-length": 9}"#,
+                "a shovel would not stop at the limit of there"
+            ),
+        ])
+    func harmfulShovel(fields: String, reason: String) async throws {
+        try await withEndpoint({ Self.shovelEnds($0, fields) }) { endpoint, server in
+            await #expect(throws: EndpointError.notBegun("the move", reason: reason)) {
+                try await ShovelMover(endpoints: [endpoint]).move(Self.wholeQueue, at: endpoint) { _ in }
+            }
+            #expect(server.requests.allSatisfy { $0.line.hasPrefix("GET") })
+        }
+    }
+
     /// Starts a move by a shovel and stops it at its first report. The broker gives these numbers of ready messages one
     /// after the other, the last one again and again, and answers with `removal` when the shovel is deleted.
     private func stoppedMove(ready: [Int], removal: ScriptedServer.Reply) async throws -> MoveTally {
-        let counts = Mutex(ready)
+        // The plan of the move reads the queue first.
+        let counts = Mutex([0] + ready)
         let answer: @Sendable (ScriptedServer.Request) -> ScriptedServer.Reply = { request in
             if request.line.hasPrefix("DELETE") { return removal }
             if request.line.hasSuffix("overview") { return .json(Self.rabbit) }
-            guard request.line.hasPrefix("GET /api/queues/%2F?") else {
-                return .json(#"{"vhost": "/", "name": "there"}"#)
-            }
+            guard request.line.contains("name=here") else { return Self.shovelEnds(request) }
             let count = counts.withLock { $0.count > 1 ? $0.removeFirst() : $0[0] }
-            return .json(#"[{"vhost": "/", "name": "here", "messages_ready": \#(count)}]"#)
+            return .json(#"[{"vhost": "/", "name": "here", "auto_delete": false, "messages_ready": \#(count)}]"#)
         }
         var tally = MoveTally()
         try await withEndpoint(answer) { endpoint, _ in
             let (reports, report) = AsyncStream.makeStream(of: MoveTally.self)
             let move = Task {
                 defer { report.finish() }
-                return try await ShovelMover(endpoints: [endpoint]).move(Self.wholeQueue) { report.yield($0) }
+                return try await ShovelMover(endpoints: [endpoint]).move(Self.wholeQueue, at: endpoint) {
+                    report.yield($0)
+                }
             }
             _ = await reports.first { _ in true }
             move.cancel()
@@ -545,11 +624,12 @@ import Testing
         let answer: @Sendable (ScriptedServer.Request) -> ScriptedServer.Reply = { request in
             if request.line.hasPrefix("PUT") { gate.wait() }
             if request.line.hasSuffix("overview") { return .json(Self.rabbit) }
-            let queue = #"{"vhost": "/", "name": "here"}"#
-            return .json(request.line.contains("?") ? "[\(queue)]" : queue)
+            return Self.shovelEnds(request)
         }
         try await withEndpoint(answer) { endpoint, server in
-            let move = Task { try await ShovelMover(endpoints: [endpoint]).move(Self.wholeQueue) { _ in } }
+            let move = Task {
+                try await ShovelMover(endpoints: [endpoint]).move(Self.wholeQueue, at: endpoint) { _ in }
+            }
             try await wait { server.requests.contains { $0.line.hasPrefix("PUT") } }
             move.cancel()
             gate.signal()

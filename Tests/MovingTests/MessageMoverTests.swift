@@ -1,7 +1,6 @@
 import AMQP
 import AMQPClient
 import AMQPServer
-import Access
 import Broker
 import Foundation
 import Management
@@ -12,77 +11,6 @@ import Testing
 
 @Suite("Moving messages over AMQP")
 struct MessageMoverTests {
-    /// A broker with a connection to it.
-    private struct Desk {
-        let uri: AMQPURI
-        let channel: ClientChannel
-
-        func declare(_ queue: String, _ arguments: FieldTable = [:]) async throws {
-            try await channel.call(QueueDeclare(queue: queue, durable: true, arguments: arguments))
-        }
-
-        func publish(_ count: Int, to queue: String, _ properties: (Int) -> BasicProperties = { _ in .init() })
-            async throws
-        {
-            let all = (0..<count).map { (PublishTemplate(routingKey: queue, properties: properties($0)), "m\($0)") }
-            channel.onLoop { channel in
-                for (template, body) in all { Array(body.utf8).withUnsafeBytes { channel.publish(template, body: $0) } }
-            }
-            // The answer comes after all publishes.
-            try await channel.call(QueueDeclare(queue: queue, passive: true))
-        }
-
-        func ready(_ queue: String) async throws -> Int {
-            guard case .queueDeclareOK(let found) = try await channel.call(QueueDeclare(queue: queue, passive: true))
-            else { return -1 }
-            return Int(found.messageCount)
-        }
-
-        /// Takes all messages out of a queue, in order.
-        func drain(_ queue: String) async throws -> [(properties: BasicProperties?, body: String)] {
-            let count = try await ready(queue)
-            guard count > 0 else { return [] }
-            let (messages, arrived) = AsyncStream.makeStream(of: (BasicProperties?, String).self)
-            let reader = try await ClientConnection.open(uri)
-            let channel = try await reader.openChannel()
-            channel.onLoop { channel in
-                channel.onDelivery = {
-                    let properties = (try? ContentHeader(decoding: $0.message.header))?.properties
-                    arrived.yield((properties, String(decoding: $0.body, as: UTF8.self)))
-                }
-            }
-            try await channel.call(BasicConsume(queue: queue, noAck: true))
-            var all: [(BasicProperties?, String)] = []
-            for await message in messages {
-                all.append(message)
-                if all.count == count { break }
-            }
-            await reader.close()
-            return all
-        }
-
-        func move(_ order: MoveOrder) async throws -> MoveTally {
-            let uri = uri
-            return try await MessageMover { () throws(EndpointError) in [uri] }.move(order) { _ in }
-        }
-    }
-
-    private func withDesk(_ body: (Desk) async throws -> Void) async throws {
-        var users = Users()
-        users.add("billing", password: "billing")
-        let broker = try await RunningBroker.start(NodeConfiguration(users: users, seed: 1))
-        do {
-            let uri = try AMQPURI("amqp://\(try #require(broker.amqpAddress))")
-            let connection = try await ClientConnection.open(uri)
-            try await body(Desk(uri: uri, channel: try await connection.openChannel()))
-            await connection.close()
-        } catch {
-            try await broker.stop()
-            throw error
-        }
-        try await broker.stop()
-    }
-
     private static let old = QueueID(vhost: "/", name: "old")
 
     @Test("messages arrive in order with every property and header, and the queue they came from is empty")
@@ -129,7 +57,7 @@ struct MessageMoverTests {
             try await desk.publish(5, to: "old")
             let way = try await LateDeliveries(from: desk.uri)
             let uri = try AMQPURI("amqp://127.0.0.1:\(way.port)")
-            let tally = try await Desk(uri: uri, channel: desk.channel).move(
+            let tally = try await Desk(uri: uri, channel: desk.channel, endpoint: desk.endpoint).move(
                 MoveOrder(from: Self.old, to: .queue("new"), count: 5))
             #expect(tally.moved == 5 && tally.problem == nil)
             #expect(try await desk.ready("old") == 0)
@@ -146,9 +74,11 @@ struct MessageMoverTests {
             let connection = try await ClientConnection.open(desk.uri)
             let target = try await connection.openChannel()
             let late = LateConfirm(of: 5, on: target)
+            let order = MoveOrder(from: Self.old, to: .queue("new"), count: 5)
             let run = MoveRun(
-                MoveOrder(from: Self.old, to: .queue("new"), count: 5), user: nil,
-                source: try await connection.openChannel(), target: target
+                order, user: nil, source: try await connection.openChannel(), target: target,
+                room: TargetRoom(try await MovePlan.read(order, at: desk.endpoint), source: "old"),
+                meter: QueueMeter(vhost: "/", channel: desk.channel, endpoint: desk.endpoint), cutShort: nil
             ) { late.report($0) }
             let tally = await run.run()
             await connection.close()
@@ -196,7 +126,8 @@ struct MessageMoverTests {
             var uri = desk.uri
             (uri.user, uri.password) = ("billing", "billing")
             let billing = try await ClientConnection.open(uri)
-            try await Desk(uri: uri, channel: billing.openChannel()).publish(3, to: "old") { _ in
+            try await Desk(uri: uri, channel: billing.openChannel(), endpoint: desk.endpoint).publish(3, to: "old") {
+                _ in
                 BasicProperties(userID: "billing")
             }
             await billing.close()
@@ -288,7 +219,8 @@ struct MessageMoverTests {
             try await desk.declare("old")
             try await desk.publish(3, to: "old")
             await #expect(
-                throws: EndpointError.refused("the move", reason: "NOT_FOUND - no queue 'nope' in vhost '/'")
+                throws: EndpointError.notBegun(
+                    "the move", reason: "queue 'nope' in vhost '/' does not exist, or this user may not see it")
             ) {
                 try await desk.move(MoveOrder(from: Self.old, to: .queue("nope"), count: 3))
             }
@@ -363,7 +295,7 @@ struct MessageMoverTests {
             let (progress, reported) = AsyncStream.makeStream(of: MoveTally.self)
             let move = Task {
                 try await MessageMover { () throws(EndpointError) in [uri] }.move(
-                    MoveOrder(from: Self.old, to: .queue("new"), count: 20_000)
+                    MoveOrder(from: Self.old, to: .queue("new"), count: 20_000), at: desk.endpoint
                 ) { reported.yield($0) }
             }
             for await tally in progress where tally.seen >= 0 { break }

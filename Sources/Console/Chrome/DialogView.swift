@@ -23,7 +23,9 @@ enum DialogView {
         case .confirm(let confirmation):
             box(title(confirmation.mutation), lines(confirmation, state, width: width(canvas)), &canvas)
         case .sort(let menu): box("Sort by", lines(menu), &canvas)
-        case .form(let form): box(form.title, form.lines(state.monitor, width: formWidth(canvas)), &canvas)
+        case .form(let form):
+            let lines = form.lines(state.monitor, width: formWidth(canvas))
+            box(form.title, (form.usesAMQP ? amqpAddress(state) : []) + lines, &canvas)
         case .bulk(let bulk): box(bulk.title, lines(bulk, at: state.now, width: width(canvas)), &canvas)
         case .messages(let messages): drawMessages(messages, &canvas)
         case .actions(let menu): box(menu.title, lines(menu, state), &canvas)
@@ -46,11 +48,17 @@ enum DialogView {
         "\(mutation.words.verb.capitalizedFirst) \(mutation.words.noun)?"
     }
 
+    private static func amqpAddress(_ state: ConsoleState) -> [Line] {
+        let address = state.settings.amqpAddress(state.monitor.endpoint, state.monitor.overview.value)
+        return address.map { [.text("over AMQP at \($0)", .dim)] } ?? []
+    }
+
     private static func lines(_ confirmation: ConfirmDialog, _ state: ConsoleState, width: Int) -> [Line] {
         let target = confirmation.mutation.target
         var lines: [Line] = [.text(TextWidth.cutMiddle(confirmation.mutation.words.title, width), .title)]
         let place = target.vhost.isEmpty ? "on" : "vhost \(target.vhost) on"
         lines.append(.text(TextWidth.cutMiddle("\(place) \(state.monitor.endpoint)", width), .dim))
+        if confirmation.mutation.usesAMQP { lines += amqpAddress(state) }
         lines.append(.empty)
         switch confirmation.reading {
         case .pending: lines.append(.text("Reading the \(confirmation.mutation.words.noun) again …", .text))

@@ -29,6 +29,8 @@ struct Form: Sendable {
     let warning: String?
     let verb: String
     var fields: [Field]
+    /// Whether the work after the form connects over AMQP, so that the form names that address.
+    private(set) var usesAMQP = false
     private var openedAt: Duration
     /// The focused field. After the last field follow the Cancel button and then the button that sends.
     private(set) var focus = 0
@@ -62,6 +64,13 @@ struct Form: Sendable {
     ) {
         (self.title, self.verb, self.warning, self.fields, openedAt) = (title, verb, warning, fields, now)
         self.make = make
+    }
+
+    /// The same form for work over AMQP.
+    var overAMQP: Form {
+        var form = self
+        form.usesAMQP = true
+        return form
     }
 
     var cancel: Int { fields.count }

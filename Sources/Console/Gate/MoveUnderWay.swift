@@ -54,27 +54,6 @@ extension MoveTally {
     }
 }
 
-extension MessageMoving {
-    /// Moves messages, but not into a stream. RabbitMQ drops headers there that are lists or tables, and the originals are
-    /// gone after the move.
-    func move(
-        _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
-    ) async throws(EndpointError) -> MoveTally {
-        if case .queue(let name) = order.target {
-            let target: QueueInfo
-            do throws(EndpointError) {
-                target = try await endpoint.queue(vhost: order.from.vhost, name: name)
-            } catch {
-                throw .notBegun("the move", reason: error.message)
-            }
-            if target.type == "stream" {
-                throw .notBegun("the move", reason: "\(name) is a stream and drops headers that are lists or tables")
-            }
-        }
-        return try await move(order, report: report)
-    }
-}
-
 extension Need {
     static let runningMove: Need = Need {
         $0.moving == nil && $0.reading?.isActive != true && $0.drills.running == nil

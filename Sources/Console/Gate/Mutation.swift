@@ -31,6 +31,8 @@ public struct Mutation: Sendable {
     let perform: @Sendable (Context) async throws(EndpointError) -> MutationResult
     /// Whether ``perform`` only reads from the broker, so that a read-only or locked console allows it.
     var onlyReads = false
+    /// Whether ``perform`` connects over AMQP, so that the confirmation names that address.
+    var usesAMQP = false
     /// What kind of long work it is; nil if it cannot be stopped. ``Effect/stop(_:)`` and quitting cancel ``perform``.
     var job: Job?
     /// Updates the console after the receipt was written.

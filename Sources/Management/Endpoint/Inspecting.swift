@@ -91,6 +91,27 @@ extension Inspecting {
         try await everyPage(in: vhost, exchanges)
     }
 
+    /// One queue as the list has it. Unlike ``queue(vhost:name:)``, this finds a name that no URL can address, and
+    /// works without statistics, which are seconds late. Throws ``EndpointError/notFound(_:)`` where there is none.
+    public func listedQueue(_ id: QueueID, withStatistics: Bool) async throws(EndpointError) -> QueueInfo {
+        var request = QueuePageRequest(
+            pageSize: EndpointCapabilities.largestPage, nameFilter: id.name, vhost: id.vhost,
+            withStatistics: withStatistics)
+        while true {
+            let page = try await queues(request)
+            let found = page.items.first { $0.vhost == id.vhost && $0.name.utf8.elementsEqual(id.name.utf8) }
+            if let found { return found }
+            guard page.page == request.page, !page.items.isEmpty, request.page * request.pageSize < page.filteredCount
+            else { throw .notFound("queue '\(id.name)' in vhost '\(id.vhost)'") }
+            request.page += 1
+        }
+    }
+
+    /// Every connection to a vhost, or all that the user may see.
+    public func everyConnection(vhost: String?) async throws(EndpointError) -> [ConnectionInfo] {
+        try await everyPage(in: vhost, connections)
+    }
+
     /// Every channel of a vhost, or of all that the user may see.
     public func everyChannel(vhost: String?) async throws(EndpointError) -> [ChannelInfo] {
         try await everyPage(in: vhost, channels)

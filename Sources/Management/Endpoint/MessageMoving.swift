@@ -80,8 +80,11 @@ public protocol MessageMoving: Sendable {
     /// Moves messages until the queue is empty, the ordered count is reached, or the task is cancelled. No message is
     /// lost, however the move ends. `report` is called with the progress now and then.
     ///
+    /// A move never deletes its source, and stops before a queue at its target is over a limit. It learns of both from
+    /// `endpoint` (``MovePlan``).
+    ///
     /// Throws if the move could not begin.
     func move(
-        _ order: MoveOrder, report: @escaping @Sendable (MoveTally) -> Void
+        _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally
 }

@@ -64,7 +64,7 @@ extension Mutation {
                 }
                 return .accepted
             },
-            onlyReads: !isHere, job: .drill,
+            onlyReads: !isHere, usesAMQP: isHere, job: .drill,
             didEnd: { state, result in
                 let wasStopped = state.drills.isStopping
                 (state.drills.running, state.drills.isStopping) = (nil, false)

@@ -48,7 +48,8 @@ extension Mutation {
                 }
                 await context.monitor.probe(probe, on: queue)
                 return .accepted
-            })
+            },
+            usesAMQP: true)
     }
 
     /// Ends the probe and deletes its queue.

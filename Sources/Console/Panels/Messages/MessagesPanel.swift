@@ -131,6 +131,7 @@ extension Mutation {
                 try await readings.begin(.tail(order), ticket, at: context.endpoint)
                 return .accepted
             },
+            usesAMQP: true,
             didEnd: { state, result in
                 guard case .failure(let error) = result, state.reading?.ticket == ticket else { return }
                 state.reading?.phase = .failed(error.message)

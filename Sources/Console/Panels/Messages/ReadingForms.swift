@@ -22,7 +22,7 @@ extension Form {
             let order = TailOrder(
                 exchange: order.exchange, key: fields[0].text, takesUnroutable: fields[2].isOn, rate: rate)
             return { $0.tail(order) }
-        }
+        }.overAMQP
     }
 
     /// Asks where to begin to read a stream.
@@ -35,7 +35,7 @@ extension Form {
                 throw Problem(0, "write \(StreamStart.forms)")
             }
             return { $0.read(stream, from: start) }
-        }
+        }.overAMQP
     }
 
     static func filterMessages(_ filter: MessageFilter, at now: Duration) -> Form {

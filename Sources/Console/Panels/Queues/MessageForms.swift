@@ -42,7 +42,7 @@ extension Form {
                 MoveOrder(
                     from: queue, to: .queue(fields[1].text), count: 1, keeps: fields[2].text == "keep",
                     selection: MessageSelection([original]), body: Array(fields[0].text.utf8)))
-        }
+        }.overAMQP
     }
 
     /// Moves or copies messages: to a queue, through an exchange, or back to where they were dead-lettered from.
@@ -52,8 +52,8 @@ extension Form {
             "Move messages of \(queue.name)", verb: "Start",
             warning:
                 "Messages keep their content. Changed: the broker's counters, CC (to CC-moved) and, for a queue, the "
-                + "routing key. Messages with another user's user-id stay. With 'only' or copy, the rest may be "
-                + "reordered\(requeue.returns).",
+                + "routing key. Messages with another user's user-id stay. The move stops at a full queue. "
+                + "Then, and with 'only' or copy, the rest may be reordered\(requeue.returns).",
             fields: [
                 .text("to").completing(.destinations(in: queue.vhost, exchangesIf: 1, is: kinds[1])),
                 .choice("target type", kinds), .suggestion("count", "all"), .text("only"),
@@ -87,6 +87,6 @@ extension Form {
             }
             order.count = count
             return .move(order)
-        }
+        }.overAMQP
     }
 }

@@ -1,0 +1,195 @@
+/// What a move must know of the broker to do no harm: whether a consumer would delete the source, and which queues at
+/// the target have a limit.
+public struct MovePlan: Sendable {
+    /// How much a queue holds before it drops, dead-letters or refuses a message.
+    public struct Limit: Hashable, Sendable {
+        /// Most ready messages.
+        public var maxLength: Int?
+        /// Most bytes of the ready messages.
+        public var maxBytes: Int?
+        /// Whether properties and headers count towards `maxBytes`, as in a quorum queue of RabbitMQ 4 and on LavinMQ.
+        public var countsHeaders = false
+        /// Whether a message expires unless a consumer takes it at once, and is not dead-lettered.
+        public var dropsAtOnce = false
+    }
+
+    private struct Exchange {
+        var type: String?
+        var alternate: String?
+        var bindings: [BindingInfo] = []
+    }
+
+    /// Whether the broker may delete the source with its messages when its last consumer leaves.
+    public let isSourceAutoDelete: Bool
+    /// The limits of the queues that the messages may reach, by the names of the queues.
+    public private(set) var limits: [String: Limit] = [:]
+    private var exchanges: [String: Exchange] = [:]
+
+    /// Reads the source and the target of an order.
+    ///
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the move would do harm, or if the endpoint cannot tell.
+    public static func read(_ order: MoveOrder, at endpoint: any Inspecting) async throws(EndpointError) -> MovePlan {
+        do throws(EndpointError) {
+            return try await MovePlan(order, at: endpoint)
+        } catch .notBegun(_, let reason) {
+            throw .notBegun("the move", reason: reason)
+        } catch {
+            throw error == .cancelled ? error : .notBegun("the move", reason: error.message)
+        }
+    }
+
+    private init(_ order: MoveOrder, at endpoint: any Inspecting) async throws(EndpointError) {
+        let vhost = order.from.vhost
+        if let problem = order.from.name.amqpProblem { throw .notBegun("the move", reason: problem) }
+        isSourceAutoDelete = try await endpoint.listedQueue(order.from, withStatistics: false).autoDelete != false
+        var queues: [QueueInfo]
+        switch order.target {
+        case .queue(let name):
+            if let problem = name.amqpProblem { throw .notBegun("the move", reason: problem) }
+            queues = [try await endpoint.listedQueue(QueueID(vhost: vhost, name: name), withStatistics: false)]
+            // The originals are gone after the move.
+            if queues[0].type == "stream" {
+                throw .notBegun("the move", reason: "\(name) is a stream and drops headers that are lists or tables")
+            }
+        case .exchange(let name):
+            queues = try await endpoint.everyQueue(vhost: vhost)
+            if !name.isEmpty { try await readExchanges(of: vhost, at: endpoint) }
+            if let reached = reach(from: name, key: nil) { queues.removeAll { !reached.contains($0.name) } }
+        case .origin: queues = try await endpoint.everyQueue(vhost: vhost).filter { $0.id != order.from }
+        }
+        // The queue of a tail is meant to drop its copies. A stream has a retention, which is no limit.
+        queues.removeAll { $0.vhost != vhost || $0.type == "stream" || $0.name.hasPrefix(TailOrder.queuePrefix) }
+        let product = try await endpoint.capabilities().product
+        let policies =
+            queues.allSatisfy { $0.effectivePolicyDefinition != nil }
+            ? [] : try await endpoint.allPolicies(vhost: vhost)
+        let settings = PolicySettings(policies)
+        for queue in queues {
+            var limit = Limit(queue, settings.of(queue), on: product)
+            // A message that comes back to its own queue takes the place of its original.
+            if queue.id == order.from, !order.keeps {
+                limit.maxLength = nil
+                if order.body == nil { limit.maxBytes = nil }
+            }
+            if limit.maxLength != nil || limit.maxBytes != nil || limit.dropsAtOnce { limits[queue.name] = limit }
+        }
+    }
+
+    private mutating func readExchanges(of vhost: String, at endpoint: any Inspecting) async throws(EndpointError) {
+        let listed = try await endpoint.everyExchange(vhost: vhost)
+        let policies = listed.allSatisfy { $0.policy == nil } ? [] : try await endpoint.policies(vhost: vhost)
+        for exchange in listed {
+            let settings = policies.first { $0.name == exchange.policy }?.definition
+            exchanges[exchange.name] = Exchange(
+                type: exchange.type,
+                alternate: exchange.alternateExchange ?? settings?["alternate-exchange"]?.stringValue)
+        }
+        for binding in try await endpoint.bindings(.all(vhost: vhost)) {
+            exchanges[binding.source]?.bindings.append(binding)
+        }
+    }
+
+    // MARK: Routing
+
+    /// The queues with a limit that a message may reach, by name. Where the route depends on more than the key, as at
+    /// a headers exchange, every binding counts.
+    public func limitedQueues(behind exchange: String, key: String) -> [String] {
+        (reach(from: exchange, key: key) ?? []).filter { limits[$0] != nil }.sorted()
+    }
+
+    /// The queues that a message with this key may reach; without a key, any message. Nil for every queue.
+    private func reach(from start: String, key: String?) -> Set<String>? {
+        var (found, waiting, seen): (Set<String>, [String], Set<String>) = ([], [start], [])
+        while let name = waiting.popLast() {
+            guard seen.insert(name).inserted else { continue }
+            if name.isEmpty {
+                guard let key else { return nil }
+                found.insert(key)
+            } else if let exchange = exchanges[name] {
+                var isRouted = false
+                for binding in exchange.bindings {
+                    let matches = Self.matches(binding.routingKey, key, type: exchange.type)
+                    guard matches != false else { continue }
+                    if binding.destinationType == .queue {
+                        found.insert(binding.destination)
+                        isRouted = isRouted || matches == true
+                    } else {
+                        waiting.append(binding.destination)
+                    }
+                }
+                if !isRouted, let alternate = exchange.alternate { waiting.append(alternate) }
+            }
+        }
+        return found
+    }
+
+    /// Whether a binding takes a message; nil if the key does not tell.
+    private static func matches(_ pattern: String, _ key: String?, type: String?) -> Bool? {
+        switch type {
+        case "fanout": true
+        case "direct": key.map { $0 == pattern }
+        case "topic": key.map { matches(topic: pattern, $0) }
+        default: nil
+        }
+    }
+
+    /// AMQP 0-9-1 §3.1.3.3: `*` takes one word, and `#` any number.
+    private static func matches(topic pattern: String, _ key: String) -> Bool {
+        func words(_ text: String) -> [ArraySlice<UInt8>] {
+            text.isEmpty ? [] : Array(text.utf8).split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+        }
+        let key = words(key)
+        // The numbers of the key's words that the pattern can have taken so far, in ascending order.
+        var taken = [0]
+        for word in words(pattern) {
+            guard let least = taken.first else { return false }
+            if word.elementsEqual("#".utf8) {
+                taken = Array(least...key.count)
+            } else {
+                taken = taken.filter { $0 < key.count && (word.elementsEqual("*".utf8) || word == key[$0]) }
+                    .map { $0 + 1 }
+            }
+        }
+        return taken.last == key.count
+    }
+}
+
+/// The settings that policies give to queues.
+///
+/// With statistics, RabbitMQ names a queue's policy seconds late. Without them it names the policy at once, but not
+/// always its settings and the operator policy.
+private struct PolicySettings {
+    private let ordinary: [PolicyInfo]
+    /// The highest priority first. A pattern that cannot be read is nil, and counts as matching.
+    private let operators: [(policy: PolicyInfo, pattern: PolicyPattern?)]
+
+    init(_ policies: [PolicyInfo]) {
+        ordinary = policies.filter { !$0.isOperator }
+        operators = policies.filter(\.isOperator).sorted { $0.priority > $1.priority }
+            .map { ($0, try? PolicyPattern($0.pattern)) }
+    }
+
+    /// The definitions that may apply to a queue.
+    func of(_ queue: QueueInfo) -> [[String: JSONValue]] {
+        if let effective = queue.effectivePolicyDefinition { return [effective] }
+        let kinds = ["all", "queues", "\(queue.type ?? "classic")_queues"]
+        let limiting = operators.filter {
+            kinds.contains($0.policy.appliesTo) && $0.pattern?.matches(queue.name) != false
+        }
+        return (ordinary.filter { $0.name == queue.policy } + limiting.map(\.policy)).map(\.definition)
+    }
+}
+
+extension MovePlan.Limit {
+    /// Of an argument and policies the smallest number counts (RabbitMQ, "Policies").
+    fileprivate init(_ queue: QueueInfo, _ policies: [[String: JSONValue]], on product: EndpointCapabilities.Product) {
+        func values(_ setting: String) -> [JSONValue] {
+            [queue.arguments["x-" + setting]].compactMap { $0 } + policies.compactMap { $0[setting] }
+        }
+        func least(_ setting: String) -> Int? { values(setting).compactMap(\.integerValue).filter { $0 >= 0 }.min() }
+        self.init(
+            maxLength: least("max-length"), maxBytes: least("max-length-bytes"),
+            countsHeaders: product == .rabbitMQ ? queue.type == "quorum" : product != .warren,
+            dropsAtOnce: least("message-ttl") == 0 && values("dead-letter-exchange").isEmpty)
+    }
+}

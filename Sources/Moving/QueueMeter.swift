@@ -1,0 +1,52 @@
+internal import AMQP
+internal import AMQPClient
+internal import Management
+
+/// Measures the limited queues at a move's target.
+struct QueueMeter: Sendable {
+    /// How long management may take to list the number of messages that AMQP reports. RabbitMQ is up to 10 s behind.
+    private static let statisticsPatience: Duration = .seconds(15)
+    private static let interval: Duration = .milliseconds(500)
+
+    let vhost: String
+    /// A channel of its own: the broker closes it if a queue cannot be asked.
+    let channel: ClientChannel
+    let endpoint: any Inspecting
+
+    /// The length of a queue now.
+    ///
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if it cannot be known, as of another connection's exclusive queue.
+    func measure(_ queue: String, withBytes: Bool) async throws(EndpointError) -> TargetRoom.Length {
+        let deadline = ContinuousClock.now + Self.statisticsPatience
+        while true {
+            var length = try await count(queue)
+            guard withBytes, length.ready > 0 else { return length }
+            // Only management has the bytes. They are current if the number of messages beside them is.
+            let listed = try await endpoint.listedQueue(QueueID(vhost: vhost, name: queue), withStatistics: true)
+            let isLate = ContinuousClock.now > deadline
+            if let bytes = listed.messageBytesReady, bytes >= 0, let ready = listed.messagesReady, ready > 0,
+                ready == length.ready || isLate
+            {
+                // The two numbers never agree for a queue that keeps changing.
+                length.bytes = Int(min(Double(bytes) * max(1, Double(length.ready) / Double(ready)), 0x1p62))
+                return length
+            }
+            if isLate { throw unknown(queue, "the broker does not list its bytes") }
+            do { try await Task.sleep(for: Self.interval) } catch { throw .cancelled }
+        }
+    }
+
+    private func count(_ queue: String) async throws(EndpointError) -> TargetRoom.Length {
+        if let problem = queue.amqpProblem { throw unknown(queue, problem) }
+        let reply: Method
+        do throws(ClientError) { reply = try await channel.call(QueueDeclare(queue: queue, passive: true)) } catch {
+            throw unknown(queue, "\(error)")
+        }
+        guard case .queueDeclareOK(let found) = reply else { throw unknown(queue, "a wrong answer to queue.declare") }
+        return TargetRoom.Length(ready: Int(found.messageCount), hasConsumers: found.consumerCount > 0)
+    }
+
+    private func unknown(_ queue: String, _ reason: String) -> EndpointError {
+        .notBegun("the move", reason: "\(queue) has a limit, and its length is not known: \(reason)")
+    }
+}
