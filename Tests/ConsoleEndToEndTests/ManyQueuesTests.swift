@@ -9,7 +9,8 @@ import Testing
 @testable import Console
 
 /// A RabbitMQ with more queues than one page holds.
-@Suite("many queues on a real broker") struct ManyQueuesTests {
+@Suite("many queues on a real broker", .ownThread)
+struct ManyQueuesTests {
     @Test(
         "queues are counted by Prometheus, filtered in the console and purged, and the chart begins with the past",
         arguments: RabbitMQRelease.available(.v4_3))
@@ -25,7 +26,7 @@ import Testing
                 for _ in range(7):
                     channel.basic_publish("", sys.argv[2], b"x")
             """
-        _ = try Command.output([Repository.python, "-c", script, broker.uri, odd])
+        _ = try Command.output([Repository.python, "-c", script, Clients.patient(broker.uri), odd])
         let uri = try AMQPURI(broker.uri)
         let desk = try Desk(try #require(broker.managementURL), mover: MessageMover { () in [uri] })
         await #expect(throws: Never.self) { try await purge(odd, at: desk) }

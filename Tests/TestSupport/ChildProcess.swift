@@ -8,19 +8,20 @@ public final class ChildProcess: @unchecked Sendable {
     private let input = Pipe()
     private let output = Pipe()
     private let errors: FileHandle
+    /// For error messages.
+    private let command: String
     private var buffer: [UInt8] = []
 
     /// Starts a command found by `PATH`. Its standard input stays open until `stop` or until this process ends.
     public init(_ command: [String], environment: [String: String] = [:]) throws {
+        self.command = command.joined(separator: " ")
         // A file, because a full pipe would block the process; without a name, so that the system removes it.
         let file = FileManager.default.temporaryDirectory.appending(path: "warren-test-\(UUID().uuidString).err")
         try Data().write(to: file)
         errors = try FileHandle(forReadingFrom: file)
         process.standardError = try FileHandle(forWritingTo: file)
         try FileManager.default.removeItem(at: file)
-        process.executableURL = URL(filePath: "/usr/bin/env")
-        process.arguments = command
-        process.environment = ProcessInfo.processInfo.environment.merging(environment) { _, new in new }
+        process.prepare(command, environment: environment)
         process.standardInput = input
         process.standardOutput = output
         try process.run()
@@ -106,7 +107,6 @@ public final class ChildProcess: @unchecked Sendable {
         }
     }
 
-    private var command: String { (process.arguments ?? []).joined(separator: " ") }
 }
 
 /// A process ended, or answered wrongly, while a test waited for it.

@@ -17,9 +17,7 @@ public struct Command: Sendable {
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }
         let process = Process()
-        process.executableURL = URL(filePath: "/usr/bin/env")
-        process.arguments = command
-        process.environment = ProcessInfo.processInfo.environment.merging(environment) { _, new in new }
+        process.prepare(command, environment: environment)
         process.standardInput = try handle(folder.appending(path: "in"), input ?? Data(), reading: true)
         process.standardOutput = try handle(folder.appending(path: "out"), Data(), reading: false)
         process.standardError = try handle(folder.appending(path: "err"), Data(), reading: false)
@@ -44,6 +42,17 @@ public struct Command: Sendable {
     private static func handle(_ file: URL, _ content: Data, reading: Bool) throws -> FileHandle {
         try content.write(to: file)
         return reading ? try FileHandle(forReadingFrom: file) : try FileHandle(forWritingTo: file)
+    }
+}
+
+extension Process {
+    /// Sets a command found by `PATH`, and variables beside those of this process.
+    func prepare(_ command: [String], environment: [String: String]) {
+        executableURL = URL(filePath: "/usr/bin/env")
+        // Swift's threads block signals, and a command would inherit that. Then tmux never sees SIGTERM, and a script never
+        // the alarm that is its time limit.
+        arguments = ["--default-signal"] + command
+        self.environment = ProcessInfo.processInfo.environment.merging(environment) { _, new in new }
     }
 }
 

@@ -17,8 +17,6 @@ GRACE_SECONDS = 60
 
 
 def main():
-    # Swift's threads block signals, and the command would inherit that: tmux then never sees SIGTERM.
-    signal.pthread_sigmask(signal.SIG_SETMASK, [])
     process = subprocess.Popen(sys.argv[1:], stdin=subprocess.DEVNULL, start_new_session=True)
     stop = []
     for number in (signal.SIGTERM, signal.SIGINT):
