@@ -46,7 +46,7 @@ struct BrokerProof {
 
     /// Connects. With `isProven`, only the name of the cluster is compared.
     ///
-    /// - Throws: ``Unproven``, or the `ClientError` of the login.
+    /// - Throws: ``Unproven``, the `ClientError` of the login, or `EndpointError.cancelled`.
     func open(
         _ uri: AMQPURI, on loop: (any EventLoop)? = nil, isProven: Bool = false
     ) async throws -> ClientConnection {
@@ -65,6 +65,9 @@ struct BrokerProof {
         if case .unknown = verdict { verdict = await findConnection(name, to: uri) }
         switch verdict {
         case .same: return connection
+        case .unknown where Task.isCancelled:
+            await connection.close()
+            throw EndpointError.cancelled
         case .unknown where origin == .user: return connection
         case .unknown(let reason):
             await connection.close()

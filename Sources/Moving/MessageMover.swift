@@ -52,6 +52,8 @@ public final class MessageMover: MessageMoving {
                 try await proof.open(found[place]).close()
             } catch let error as BrokerProof.Unproven {
                 throw .notBegun("the login", reason: error.reason)
+            } catch let error as EndpointError {
+                throw error
             } catch {
                 if origin == .listeners { throw .notBegun("the login", reason: "\(error)") }
             }

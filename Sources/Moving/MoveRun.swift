@@ -314,7 +314,8 @@ final class MoveRun: @unchecked Sendable {
         let properties = UnsafeRawBufferPointer(rebasing: message.header.dropFirst(12))
         let isKnown = ledger.comeBack(
             fingerprint: Self.fingerprint(message.published.routingKey, properties, message.body))
-        if case .queue(let name) = order.target { return end(because: "there is no queue '\(name)' any more") }
+        // LavinMQ also returns a message that a full queue refuses.
+        if case .queue(let name) = order.target { return end(because: "the queue '\(name)' is gone or full") }
         if !isKnown { end(because: "a message came back that looks like none of those that were sent") }
     }
 

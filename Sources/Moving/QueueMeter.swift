@@ -4,8 +4,10 @@ internal import Management
 
 /// Measures the limited queues at a move's target.
 struct QueueMeter: Sendable {
-    /// How long management may take to list the number of messages that AMQP reports. RabbitMQ is up to 10 s behind.
-    private static let statisticsPatience: Duration = .seconds(15)
+    /// How long management may take to list the number of messages that AMQP reports.
+    private static let statisticsPatience: Duration = .seconds(60)
+    /// The same for a queue that keeps changing, where the two numbers may never agree. RabbitMQ is up to 10 s behind.
+    private static let changingPatience: Duration = .seconds(10)
     private static let interval: Duration = .milliseconds(500)
 
     let vhost: String
@@ -17,21 +19,23 @@ struct QueueMeter: Sendable {
     ///
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if it cannot be known, as of another connection's exclusive queue.
     func measure(_ queue: String, withBytes: Bool) async throws(EndpointError) -> TargetRoom.Length {
-        let deadline = ContinuousClock.now + Self.statisticsPatience
+        let start = ContinuousClock.now
+        var counts: Set<Int> = []
         while true {
             var length = try await count(queue)
             guard withBytes, length.ready > 0 else { return length }
             // Only management has the bytes. They are current if the number of messages beside them is.
             let listed = try await endpoint.listedQueue(QueueID(vhost: vhost, name: queue), withStatistics: true)
-            let isLate = ContinuousClock.now > deadline
+            counts.insert(length.ready)
+            let waited = ContinuousClock.now - start
+            let mustEstimate = waited > (counts.count > 1 ? Self.changingPatience : Self.statisticsPatience)
             if let bytes = listed.messageBytesReady, bytes >= 0, let ready = listed.messagesReady, ready > 0,
-                ready == length.ready || isLate
+                ready == length.ready || mustEstimate
             {
-                // The two numbers never agree for a queue that keeps changing.
                 length.bytes = Int(min(Double(bytes) * max(1, Double(length.ready) / Double(ready)), 0x1p62))
                 return length
             }
-            if isLate { throw unknown(queue, "the broker does not list its bytes") }
+            if waited > Self.statisticsPatience { throw unknown(queue, "the broker does not list its bytes") }
             do { try await Task.sleep(for: Self.interval) } catch { throw .cancelled }
         }
     }

@@ -71,6 +71,29 @@ struct BrokerProofTests {
         }
     }
 
+    @Test("where no proof is possible, only an address that the user has named is used")
+    func noProof() async throws {
+        try await withDesk { desk in
+            try await BrokerProof(.user, at: SilentEndpoint(), onlyReads: false).open(desk.uri).close()
+            let refusal = await #expect(throws: BrokerProof.Unproven.self) {
+                try await BrokerProof(.listeners, at: SilentEndpoint(), onlyReads: false).open(desk.uri)
+            }
+            #expect(refusal?.reason.hasPrefix("AMQP at \(desk.uri) may be another broker") == true)
+        }
+    }
+
+    @Test("a proof that is stopped lets no address pass, not even a named one")
+    func stopped() async throws {
+        try await withTwins { shown, other in
+            let proof = await BrokerProof(.user, at: shown.endpoint, onlyReads: false)
+            let opening = Task { [uri = other.uri] in
+                withUnsafeCurrentTask { $0?.cancel() }
+                return try await proof.open(uri)
+            }
+            await #expect(throws: EndpointError.cancelled) { try await opening.value }
+        }
+    }
+
     @Test(
         "the nodes of a RabbitMQ cluster without a name announce different names",
         arguments: [
