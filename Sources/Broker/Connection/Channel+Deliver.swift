@@ -25,7 +25,8 @@ extension Channel {
 
         // One reservation for method frame, header frame and the frame of a body that fits into one.
         let tagBytes = consumer.encodedTag.count
-        let methodBytes = 4 + tagBytes + 9 + shape.keyBytes
+        let keyBytes = MessageRecord.visibleKeyBytes(of: bytes, shape)
+        let methodBytes = tagBytes &+ keyBytes &+ (4 + 9)
         let isOneFrame = shape.bodyBytes <= Int(connection.frameMax) - 8 && !shape.isChunked
         let bodyFrameBytes = isOneFrame && shape.bodyBytes > 0 ? shape.bodyBytes + 8 : 0
         var target = connection.outbound.append(size: methodBytes + 8 + shape.headerBytes + 8 + bodyFrameBytes)
@@ -38,8 +39,8 @@ extension Channel {
         target += 4 + tagBytes
         target.storeBytes(of: lastDeliveryTag.bigEndian, as: UInt64.self)
         target.storeBytes(of: isRedelivered ? 1 : 0, toByteOffset: 8, as: UInt8.self)
-        (target + 9).copyMemory(from: bytes + shape.keyOffset, byteCount: shape.keyBytes)
-        target += 9 + shape.keyBytes
+        (target + 9).copyMemory(from: bytes + shape.keyOffset, byteCount: keyBytes)
+        target += 9 + keyBytes
         endFrame(&target)
         beginFrame(&target, .header, shape.headerBytes)
         target.copyMemory(from: bytes + shape.headerOffset, byteCount: shape.headerBytes)
@@ -128,11 +129,12 @@ extension Channel {
         lastDeliveryTag &+= 1
         let bytes = UnsafeRawPointer(node.store.memory.bytes(of: entry.record))
         let shape = MessageRecord.shape(of: bytes)
+        let keyBytes = MessageRecord.visibleKeyBytes(of: bytes, shape)
         connection.outbound.writeFrame(.method, channel: number) { writer in
             writer.write(BasicGetOK.id.rawValue)
             writer.write(lastDeliveryTag)
             writer.write(entry.isRedelivered ? 1 as UInt8 : 0)
-            writer.write(UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: shape.keyBytes))
+            writer.write(UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: keyBytes))
             writer.write(UInt32(clamping: queue.readyCount))
         }
         sendContent(entry.record, bytes, shape)
@@ -155,11 +157,12 @@ extension Channel {
         if isMuted { return }
         let bytes = UnsafeRawPointer(node.store.memory.bytes(of: record))
         let shape = MessageRecord.shape(of: bytes)
+        let keyBytes = MessageRecord.visibleKeyBytes(of: bytes, shape)
         connection.outbound.writeFrame(.method, channel: number) { writer in
             writer.write(BasicReturn.id.rawValue)
             writer.write(ReplyCode.noRoute.rawValue)
             writer.writeShortString(ReplyCode.noRoute.name)
-            writer.write(UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: shape.keyBytes))
+            writer.write(UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: keyBytes))
         }
         sendContent(record, bytes, shape)
     }

@@ -2,7 +2,7 @@ internal import AMQP
 internal import Journal
 
 /// Names a channel that consumes replies: its node, and the id of its reply queue, which is random.
-struct ReplyAddress {
+struct ReplyAddress: Equatable {
     /// The highest bits of such an id. No declared queue has them, nor any queue of `RollForward`.
     static let idBits: UInt64 = 0b111 << 59
     private static let prefix = DirectReplyTo.name + "."
@@ -16,15 +16,25 @@ struct ReplyAddress {
         id = Self.idBits | UInt64(node.randomNumber(below: 1 << 59))
     }
 
+    /// Nil if the id is not that of a reply queue.
+    init?(node: UInt32, id: UInt64) {
+        guard id >> 59 == Self.idBits >> 59 else { return nil }
+        self.node = node
+        self.id = id
+    }
+
     /// Nil if the name is no address.
     init?(_ name: String) {
         guard name.hasPrefix(Self.prefix) else { return nil }
         let parts = name.dropFirst(Self.prefix.count).split(separator: ".")
-        guard parts.count == 2, let node = UInt32(parts[0]), let id = UInt64(parts[1], radix: 36),
-            id >> 59 == Self.idBits >> 59
-        else { return nil }
-        self.node = node
-        self.id = id
+        guard parts.count == 2, let node = UInt32(parts[0]), let id = UInt64(parts[1], radix: 36) else { return nil }
+        self.init(node: node, id: id)
+    }
+
+    /// Nil if a routing key is no address. Only the default exchange takes addresses.
+    init?(key: some Collection<UInt8>, of exchange: Exchange) {
+        guard exchange.name.isEmpty else { return nil }
+        self.init(String(decoding: key, as: UTF8.self))
     }
 
     /// What the server of a request sees as `reply_to`.
@@ -41,8 +51,6 @@ extension Channel {
         guard consume.noAck else { throw ProtocolException(.preconditionFailed, "reply consumer cannot acknowledge") }
         guard replyQueue == nil else { throw ProtocolException(.preconditionFailed, "reply consumer already set") }
         let queue = Queue(at: ReplyAddress(on: node), in: connection.virtualHost, node: node)
-        // Nothing moves replies to the disk: a client that reads none must not block all publishers.
-        queue.limits.maxBytes = node.configuration.memoryLimit / 8
         node.keepUnlisted(queue)
         replyQueue = queue
         let consumer = Consumer(consume, channel: self, queue: queue, prefetch: 0)
@@ -51,21 +59,23 @@ extension Channel {
 }
 
 extension Node {
-    /// Gives a reply to the channel at an address, or to its node. Returns false if that is known to be gone. The caller
-    /// keeps its reference to the record.
-    func deliver(reply message: PublishedMessage, to address: ReplyAddress, in host: VirtualHost) -> Bool {
-        guard let record = message.record, let queue = replyQueue(at: address, in: host) else { return false }
-        if let relayed = queue.relayed {
-            relayed.notify(record, message, to: [queue])
-        } else {
-            store.memory.retain(record)
-            queue.enqueue(record, bodyBytes: UInt32(clamping: message.bodyBytes), flags: 0, expiry: QueueEntry.never)
+    /// Gives a message to the channels at the addresses of its route, or to their nodes. The caller keeps its reference
+    /// to the record.
+    func deliverReplies(of publish: Publish) {
+        guard let record = publish.message.record else { return }
+        for address in publish.route.replies {
+            guard let queue = replyQueue(at: address, in: publish.route.virtualHost) else { continue }
+            if let relayed = queue.relayed {
+                relayed.notify(record, publish.message, to: [queue])
+            } else {
+                waitingReplies.append(record, to: queue)
+            }
         }
-        return true
     }
 
     /// The consumer of a reply queue has ended.
     func endReplies(to queue: Queue) {
+        waitingReplies.forget(queue)
         _ = retire(queue)
         // Relays of other nodes have cached routes to the queue.
         topologyVersion += 1
@@ -85,7 +95,7 @@ extension Node {
     }
 
     /// The reply queue at an address. For another node it is made for this one use: only that node knows whether it exists.
-    private func replyQueue(at address: ReplyAddress, in host: VirtualHost) -> Queue? {
+    func replyQueue(at address: ReplyAddress, in host: VirtualHost) -> Queue? {
         guard address.node != number else {
             return queue(id: address.id).flatMap { $0.virtualHost === host ? $0 : nil }
         }

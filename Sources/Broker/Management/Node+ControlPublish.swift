@@ -28,50 +28,55 @@ struct EncodedMessage: Sendable {
 }
 
 extension Node {
-    /// Publishes for the control plane, like a client. Calls `completed` on the loop once all target queues have the
-    /// message, with whether there are any; or with an error if one of them refuses it.
+    /// Publishes for the control plane, like a client with confirms. Calls `completed` on the loop when that client would
+    /// get its confirm, with whether the message has reached a queue; or with an error in place of a `basic.nack`.
     func publish(
         _ message: EncodedMessage, vhost: String, exchange: String, about resource: String,
         _ completed: @escaping (Result<Bool, EndpointError>) -> Void
     ) {
         let queues: [Queue]
+        let outcome: PublishOutcome
         do throws(EndpointError) {
-            queues = try put(message, vhost: vhost, exchange: exchange, about: resource)
+            (queues, outcome) = try put(message, vhost: vhost, exchange: exchange, about: resource)
         } catch {
             return completed(.failure(error))
         }
-        let asked = queues.receivers
-        guard !asked.isEmpty else { return completed(.success(!queues.isEmpty)) }
-        var waiting = asked.count
-        var failure: EndpointError?
-        let ended: (_ reason: String?) -> Void = { reason in
-            let others = queues.count > 1 ? "; other queues may have it" : ""
-            if let reason { failure = .refused(resource, reason: reason + others) }
+        var failure = outcome == .refused ? ProtocolException.queueIsFull.explanation : nil
+        // One more than the answers that are awaited, until all have been asked for: some come at once.
+        var waiting = 1
+        func answered() {
             waiting -= 1
             guard waiting == 0 else { return }
-            completed(failure.map(Result.failure) ?? .success(true))
+            guard let failure else { return completed(.success(!queues.isEmpty)) }
+            // A refusal by a queue here has RabbitMQ's words.
+            let others = queues.count > 1 && outcome != .refused ? "; other queues may have it" : ""
+            completed(.failure(.refused(resource, reason: failure + others)))
         }
-        for receiver in asked {
-            switch receiver {
-            case .quorum(let quorum):
-                let number = awaitAnswer { answer in
-                    if case .failed(let exception) = answer { ended(exception.explanation) } else { ended(nil) }
+        func expectAnswer() -> UInt64 {
+            waiting += 1
+            return awaitAnswer { answer in
+                if case .failed(let exception) = answer {
+                    failure = exception.code == .notFound ? exception.text : exception.explanation
                 }
-                quorum.answerWhenPublished(number)
-            case .home(let relayed, _):
-                let number = awaitAnswer { answer in
-                    guard case .failed(let exception) = answer else { return ended(nil) }
-                    ended(exception.code == .preconditionFailed ? exception.explanation : exception.text)
-                }
-                relayed.answerWhenPublished(number)
+                answered()
             }
         }
+        if outcome == .mustBeDurable { store.whenDurable(.answer(.control(expectAnswer()), .done)) }
+        if outcome != .refused { for leader in mirrorsAwaited(queues) { leader.wait(.control(expectAnswer())) } }
+        // Also after a refusal: only its answer closes the channel that a relay has opened for the message.
+        for receiver in queues.receivers {
+            switch receiver {
+            case .quorum(let quorum): quorum.answerWhenPublished(expectAnswer())
+            case .home(let relayed, _): relayed.answerWhenPublished(expectAnswer())
+            }
+        }
+        answered()
     }
 
-    /// Gives a message to the queues that it is routed to, and returns them.
+    /// Gives a message to the queues that it is routed to. Returns them, and what those on this node made of it.
     private func put(
         _ message: EncodedMessage, vhost: String, exchange: String, about resource: String
-    ) throws(EndpointError) -> [Queue] {
+    ) throws(EndpointError) -> ([Queue], PublishOutcome) {
         if isShort { throw .refused(resource, reason: "the broker is \(shortageReason)") }
         // Without a majority no quorum queue answers.
         if !isServing { throw .refused(resource, reason: ProtocolException.notServing(configuration.name).text) }
@@ -87,7 +92,7 @@ extension Node {
 
     private func put(
         _ message: EncodedMessage, header: UnsafeRawBufferPointer, on route: Route, about resource: String
-    ) throws(EndpointError) -> [Queue] {
+    ) throws(EndpointError) -> ([Queue], PublishOutcome) {
         guard let scan = try? ContentHeaderScan(payload: header) else {
             throw .refused(resource, reason: "the properties cannot be written")
         }
@@ -100,16 +105,8 @@ extension Node {
         let isTaken = message.body.withUnsafeBytes { assembly.append($0, in: self) }
         assert(isTaken, "the header announces the body's size")
         let whole = assembly.publish(on: route)
-        if isTracing { firehose.published(whole, copies: assembly.copies, on: nil) }
-        guard publish(whole, from: .control) != .refused else { throw .queueIsFull(resource) }
-        return whole.queues
-    }
-}
-
-extension EndpointError {
-    /// A full queue has refused the message.
-    fileprivate static func queueIsFull(_ resource: String) -> EndpointError {
-        .refused(resource, reason: ProtocolException.queueIsFull.explanation)
+        if isTracing { firehose.published(whole, on: nil) }
+        return (whole.queues, publish(whole, from: .control))
     }
 }
 
@@ -117,4 +114,7 @@ extension ProtocolException {
     /// A full queue has refused a message, in the words of RabbitMQ's management plugin.
     static let queueIsFull = ProtocolException(
         .preconditionFailed, "rejected Unable to publish message. Check queue limits.")
+    /// A mirrored queue got a new leader before its mirrors had the message.
+    static let leaderChanged = ProtocolException(
+        .preconditionFailed, "the queue has a new leader, which may lack the message")
 }

@@ -2,6 +2,8 @@
 enum Limits {
     /// Largest frame (RabbitMQ's `frame_max`).
     static let frameMax: UInt32 = 131_072
+    /// Largest content header: it must fit into one frame, with the frame's own 8 bytes.
+    static let headerBytes = Int(frameMax) - 8
     /// Before tuning no frame may be larger (AMQP 0-9-1 §1.4.2.6, frame-min-size).
     static let frameMin: UInt32 = 4096
     /// Most channels in a connection (RabbitMQ's `channel_max`).
@@ -38,6 +40,10 @@ enum Limits {
     static let deadLetterPauseNanoseconds: UInt64 = 1_000_000
     /// Most different keys in the `CC` and `BCC` of a message. Each is routed by itself, within one tick.
     static let copyKeys = 256
+    /// Bytes of the keys in a message's `BCC`. They must fit into one frame of a relay, beside the ids of `relayQueues`.
+    static let blindCopyBytes = 32_768
+    /// Direct replies that wait for their clients may together take this part (1/8) of the memory limit.
+    static let repliesPart = 8
     /// How many `connection.close` of one client are answered after the first.
     static let repeatedCloses = 4096
     /// How often a quorum queue looks again whether a queue takes a dead letter that it keeps.

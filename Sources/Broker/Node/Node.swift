@@ -72,6 +72,7 @@ public final class Node {
     /// Whether any virtual host traces its messages.
     @exclusivity(unchecked) var isTracing = false
     private(set) lazy var firehose = Firehose(node: self)
+    private(set) lazy var waitingReplies = WaitingReplies(node: self)
     /// Where confirms of watched queues are counted.
     let recorder: TimelineRecorder?
 

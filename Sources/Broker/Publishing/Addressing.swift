@@ -5,6 +5,8 @@ internal import AMQP
 struct Addressing {
     /// More routing keys, each once.
     private(set) var copies: [[UInt8]] = []
+    /// The keys of `BCC`, each once. They are stored beside the routing key, for the message's dead letters.
+    private(set) var blindCopies: [[UInt8]] = []
     /// The content header for the queues: without `BCC`, and with the address of the channel as `reply_to`.
     let header: [UInt8]
 
@@ -29,22 +31,21 @@ struct Addressing {
             }
             copies += value.routingKeys
         }
-        if headers[CopyHeader.blind.rawValue] != nil {
+        if let blind = headers[CopyHeader.blind.rawValue] {
+            blindCopies = blind.routingKeys.distinct
             headers = FieldTable(headers.pairs.filter { $0.name != CopyHeader.blind.rawValue })
             parts.setHeaders(headers)
         }
         header = parts.payload
-        var seen: Set<[UInt8]> = []
-        copies.removeAll { !seen.insert($0).inserted }
+        copies = copies.distinct
         guard copies.count <= Limits.copyKeys else {
             throw ProtocolException(
                 .preconditionFailed,
                 "invalid message: CC and BCC have \(copies.count) keys; \(Limits.copyKeys) are allowed")
         }
-        // Consumers and other nodes refuse a longer frame.
-        guard header.count <= Int(Limits.frameMax) - FrameHeader.overhead else {
+        guard blindCopies.shortStrings.count <= Limits.blindCopyBytes else {
             throw ProtocolException(
-                .preconditionFailed, "invalid message: with the address for replies its properties exceed a frame")
+                .preconditionFailed, "invalid message: the keys of BCC exceed \(Limits.blindCopyBytes) bytes")
         }
     }
 }
@@ -55,4 +56,15 @@ extension FieldValue {
         guard case .array(let values) = self else { return [] }
         return values.compactMap { if case .bytes(let key) = $0, key.count <= UInt8.max { key } else { nil } }
     }
+}
+
+extension [[UInt8]] {
+    /// The routing keys in their order, each once.
+    var distinct: Self {
+        var seen: Set<[UInt8]> = []
+        return filter { seen.insert($0).inserted }
+    }
+
+    /// The routing keys as they are stored: each with its length octet.
+    var shortStrings: [UInt8] { flatMap { [UInt8(truncatingIfNeeded: $0.count)] + $0 } }
 }

@@ -60,7 +60,7 @@ extension Channel {
             let lifetime = try Expiration.milliseconds(content.scan.expiration)
             let queues = route.queues(for: content.payload)
             var record: RecordPosition?
-            if !queues.isEmpty || isMandatory || route.reply != nil {
+            if !queues.isEmpty || isMandatory || !route.replies.isEmpty {
                 let fresh = node.store.memory.allocate(
                     MessageRecord.byteCount(
                         key: key.count, header: content.payload.count, body: body.count, isChunked: false))
@@ -216,7 +216,7 @@ extension Channel {
             return fail(.noExchange(whole.route?.exchange.name ?? "", connection.virtualHost.name))
         }
         let publish = whole.publish(on: route)
-        if node.isTracing { node.firehose.published(publish, copies: whole.copies, on: self) }
+        if node.isTracing { node.firehose.published(publish, on: self) }
         // `receivePublish` did not know the queues of the copies.
         if !whole.copies.isEmpty, isBackedUp(publish.route) { connection.pauseReading() }
         #if PLANTED_FAULTS

@@ -15,8 +15,6 @@ final class Firehose {
         let record: RecordPosition
         let host: VirtualHost
         let routingKey: String
-        /// The message's other routing keys, if its header does not tell them all.
-        let copies: [[UInt8]]?
         let headers: FieldTable
     }
 
@@ -27,25 +25,22 @@ final class Firehose {
     init(node: Node) { self.node = node }
 
     /// A message has been routed. `channel` is nil if it came over the management API.
-    func published(_ publish: Publish, copies: [[UInt8]], on channel: Channel?) {
+    func published(_ publish: Publish, on channel: Channel?) {
         guard let record = publish.message.record else { return }
-        note(
-            record, as: "publish." + publish.route.exchange.name, copies: copies, in: publish.route.virtualHost,
-            on: channel
-        ) {
+        note(record, as: "publish." + publish.route.exchange.name, in: publish.route.virtualHost, on: channel) {
             $0["routed_queues"] = .array(publish.queues.map { .string($0.name) })
         }
     }
 
     /// A message goes to a consumer, or answers `basic.get`.
     func delivered(_ entry: QueueEntry, from queue: Queue, on channel: Channel) {
-        note(entry.record, as: "deliver." + queue.name, copies: nil, in: queue.virtualHost, on: channel) {
+        note(entry.record, as: "deliver." + queue.name, in: queue.virtualHost, on: channel) {
             $0["redelivered"] = .int32(entry.isRedelivered ? 1 : 0)
         }
     }
 
     private func note(
-        _ record: RecordPosition, as routingKey: String, copies: [[UInt8]]?, in host: VirtualHost, on channel: Channel?,
+        _ record: RecordPosition, as routingKey: String, in host: VirtualHost, on channel: Channel?,
         describe: (inout FieldTable) -> Void
     ) {
         // The client's own node traces what goes over a relay.
@@ -60,7 +55,7 @@ final class Firehose {
         describe(&headers)
         node.store.memory.retain(record)
         if events.isEmpty { node.later(.control { [self] _ in publishAll() }) }
-        events.append(Event(record: record, host: host, routingKey: routingKey, copies: copies, headers: headers))
+        events.append(Event(record: record, host: host, routingKey: routingKey, headers: headers))
     }
 
     /// Returns false if a body is still being read back.
@@ -96,7 +91,7 @@ final class Firehose {
             !key.exchange.elementsEqual(Self.exchange.utf8),
             let properties = (try? ContentHeader(decoding: node.store.header(of: event.record)))?.properties
         else { return nil }
-        let copies = event.copies ?? properties.headers?[CopyHeader.open.rawValue]?.routingKeys ?? []
+        let copies = (properties.headers?[CopyHeader.open.rawValue]?.routingKeys ?? []) + key.blindCopies
         var headers = event.headers
         headers["exchange_name"] = .bytes(Array(key.exchange))
         headers["routing_keys"] = .array(([Array(key.routingKey)] + copies).map(FieldValue.bytes))
@@ -105,7 +100,7 @@ final class Firehose {
         ContentHeader(bodySize: UInt64(shape.bodyBytes), properties: BasicProperties(headers: headers))
             .encode(into: &writer)
         // The properties lie two tables deeper now, which may be more than any reader takes.
-        guard writer.count <= Int(Limits.frameMax) - FrameHeader.overhead,
+        guard writer.count <= Limits.headerBytes,
             (try? ContentHeaderScan(payload: writer.bytes)) != nil
         else { return nil }
         return Array(writer.bytes)

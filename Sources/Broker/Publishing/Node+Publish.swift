@@ -10,10 +10,13 @@ extension Node {
         counters.publish &+= 1
         publish.route.exchange.counters.publishIn &+= 1
         publish.route.exchange.counters.publishOut &+= UInt64(publish.queues.count)
-        if let record = publish.message.record, !isLocal(publish) {
-            switch publisher {
-            case .client, .control, .notice: return send(record, of: publish, from: publisher)
-            case .commit, .deadLetter: return post(publish, from: publisher)
+        if let record = publish.message.record, !isPlain(publish.route) {
+            deliverReplies(of: publish)
+            if !isLocal(publish) {
+                switch publisher {
+                case .client, .control, .notice: return send(record, of: publish, from: publisher)
+                case .commit, .deadLetter: return post(publish, from: publisher)
+                }
             }
         }
         let outcome = enqueue(publish, from: publisher)
@@ -21,11 +24,13 @@ extension Node {
         return outcome
     }
 
-    /// Whether all queues of a publish are local. The route knows that, unless the topology has changed since.
+    /// Whether a route leads to local queues only. It knows that, unless the topology has changed since.
     @inline(__always)
-    func isLocal(_ publish: Publish) -> Bool {
-        !publish.route.mayLeaveNode && publish.route.version == topologyVersion || publish.queues.allSatisfy(\.isLocal)
-    }
+    private func isPlain(_ route: Route) -> Bool { !route.mayLeaveNode && route.version == topologyVersion }
+
+    /// Whether all queues of a publish are local.
+    @inline(__always)
+    func isLocal(_ publish: Publish) -> Bool { isPlain(publish.route) || publish.queues.allSatisfy(\.isLocal) }
 
     // MARK: Other nodes and quorum queues
 
@@ -174,12 +179,11 @@ extension Node {
     /// (RabbitMQ, "Publisher Confirms": "the broker will confirm once the exchange verifies a message won't route to any
     /// queue"). A direct reply is such a message too, as in RabbitMQ 3: it is delivered, and returned if it is mandatory.
     private func unroutable(_ message: PublishedMessage, on route: Route, from channel: Channel?) {
-        let isDelivered = route.reply.map { deliver(reply: message, to: $0, in: route.virtualHost) } ?? false
         if message.isMandatory, let channel, let record = message.record {
             counters.returnUnroutable &+= 1
             channel.counters.returnUnroutable &+= 1
             channel.sendReturn(record)
-        } else if !isDelivered {
+        } else if !route.replies.contains(where: { replyQueue(at: $0, in: route.virtualHost) != nil }) {
             counters.dropUnroutable &+= 1
             channel?.counters.dropUnroutable &+= 1
         }

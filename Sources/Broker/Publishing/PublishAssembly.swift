@@ -6,7 +6,8 @@ internal import Journal
 struct PublishAssembly {
     /// The route; nil for a message from another node to a consumer here.
     let route: Route?
-    let key: [UInt8]
+    /// The key for the record; see `MessageRecord`.
+    private var key: [UInt8]
     let isMandatory: Bool
     private(set) var header: [UInt8]?
     /// More routing keys, from the header.
@@ -41,13 +42,25 @@ struct PublishAssembly {
         let lifetime = try Expiration.milliseconds(scan.expiration)
         // The publisher's own node has done that for a relayed message.
         guard scan.hasAddresses, route?.isRelayed == false else {
+            try Self.checkHeader(bytes: payload.count)
             return begin(header: payload, scan: scan, lifetime: lifetime, in: node, isTransactional: isTransactional)
         }
         let addressing = try Addressing(payload, replyAddress: replyAddress)
+        try Self.checkHeader(bytes: addressing.header.count)
         copies = addressing.copies
+        key += addressing.blindCopies.shortStrings
         addressing.header.withUnsafeBytes {
             begin(header: $0, scan: scan, lifetime: lifetime, in: node, isTransactional: isTransactional)
         }
+    }
+
+    /// Consumers and other nodes refuse a header that exceeds a frame. The management API has no frames, and the address
+    /// for replies makes a header longer.
+    private static func checkHeader(bytes: Int) throws(ProtocolException) {
+        guard bytes > Limits.headerBytes else { return }
+        throw ProtocolException(
+            .preconditionFailed,
+            "invalid message: its properties have \(bytes) bytes; \(Limits.headerBytes) fit into a frame")
     }
 
     /// Takes a content header as it is.

@@ -2,7 +2,8 @@ internal import AMQP
 
 /// The arguments of `basic.publish`, read in place.
 struct PublishMethod {
-    /// Exchange and routing key as they came: two short strings with their length octets.
+    /// Exchange and routing key as they came: two short strings with their length octets. In a stored key the keys of
+    /// `BCC` follow.
     let key: UnsafeRawBufferPointer
     let exchange: UnsafeRawBufferPointer
     let routingKey: UnsafeRawBufferPointer
@@ -42,5 +43,13 @@ struct PublishMethod {
         self.routingKey = routingKey
         isMandatory = false
         isImmediate = false
+    }
+
+    /// The keys of `BCC` in a stored key.
+    var blindCopies: [[UInt8]] {
+        var reader = WireReader(key.dropFirst(exchange.count + routingKey.count + 2))
+        var copies: [[UInt8]] = []
+        while let copy = try? reader.readShortBytes() { copies.append(Array(copy)) }
+        return copies
     }
 }

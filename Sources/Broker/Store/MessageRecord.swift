@@ -7,7 +7,8 @@ internal import Journal
 ///     16  publisher        8 octets   the channel that made it, 0 for none              |
 ///     24  body size        8 octets
 ///     32  header size      4 octets   the content header's payload as it came (AMQP 0-9-1 §4.2.6.1)
-///     36  key size         2 octets   exchange and routing key as the short strings that `basic.publish` carried
+///     36  key size         2 octets   exchange and routing key as `basic.publish` carried them, then each key of `BCC`:
+///                                     all are short strings
 ///     38  flags            2 octets
 ///     40  key, header, then the body; or, above `Limits.chunkBytes`, the body's id and a table of its chunks
 ///
@@ -85,6 +86,14 @@ enum MessageRecord {
             headerBytes: Int(record.loadUnaligned(fromByteOffset: sizeOffset + 8, as: UInt32.self)),
             keyBytes: Int(record.loadUnaligned(fromByteOffset: sizeOffset + 12, as: UInt16.self)),
             isChunked: isChunked(record))
+    }
+
+    /// Bytes at the start of the key that clients see: exchange and routing key, without the keys of `BCC`.
+    @inline(__always)
+    static func visibleKeyBytes(of record: UnsafeRawPointer, _ shape: Shape) -> Int {
+        let key = record + shape.keyOffset
+        let exchangeBytes = 1 + Int(key.load(as: UInt8.self))
+        return min(shape.keyBytes, exchangeBytes + 1 + Int(key.load(fromByteOffset: exchangeBytes, as: UInt8.self)))
     }
 
     @inline(__always)

@@ -23,7 +23,8 @@ final class Packing {
         guard idle - immovable > max(live, store.node.configuration.memoryLimit / Limits.idlePart) else { return }
         isPacking = true
         hasPacked = false
-        var queues = store.node.queueList.slots[...]
+        let replyQueues: [Queue?] = store.node.waitingReplies.queues
+        var queues = [store.node.queueList.slots, replyQueues].joined()[...]
         var place = PackingPlace()
         store.node.later(
             .control { [self] node in

@@ -11,7 +11,7 @@ final class Route {
     let dependsOnHeaders: Bool
     /// Whether one of the queues may refuse a message.
     let mayRefuse: Bool
-    /// Whether one of the queues may be on another node.
+    /// Whether one of the queues may be on another node, or there are `replies`.
     let mayLeaveNode: Bool
     /// Whether one of the queues may have mirrors.
     let isMirrored: Bool
@@ -20,14 +20,14 @@ final class Route {
     let isRelayed: Bool
     /// Whether the messages are dead letters from another node.
     let isDeadLetter: Bool
-    /// The address of a channel that consumes replies, if the routing key is one; see `DirectReplies.swift`.
-    let reply: ReplyAddress?
+    /// The routing keys that are addresses of channels; see `DirectReplies.swift`.
+    let replies: [ReplyAddress]
     /// The last connection whose user was found to be allowed to publish here.
     @exclusivity(unchecked) var allowed: ConnectionID?
 
     init(
         key: [UInt8], virtualHost: VirtualHost, exchange: Exchange, queues: [Queue], dependsOnHeaders: Bool,
-        version: UInt64, isRelayed: Bool = false, isDeadLetter: Bool = false, reply: ReplyAddress? = nil
+        version: UInt64, isRelayed: Bool = false, isDeadLetter: Bool = false, replies: [ReplyAddress] = []
     ) {
         self.key = key
         self.virtualHost = virtualHost
@@ -35,12 +35,12 @@ final class Route {
         self.queues = queues
         self.dependsOnHeaders = dependsOnHeaders
         mayRefuse = dependsOnHeaders || queues.contains { $0.limits.rejectsPublishes }
-        mayLeaveNode = dependsOnHeaders || queues.contains { !$0.isLocal }
+        mayLeaveNode = dependsOnHeaders || !replies.isEmpty || queues.contains { !$0.isLocal }
         isMirrored = dependsOnHeaders || queues.contains { $0.mirrorLeader != nil }
         self.version = version
         self.isRelayed = isRelayed
         self.isDeadLetter = isDeadLetter
-        self.reply = reply
+        self.replies = replies
     }
 
     /// Whether this is still the route for a key of its vhost.
@@ -63,10 +63,22 @@ extension Route {
     /// The route of one message that has more routing keys; see `CopyHeader`.
     func including(_ copies: [[UInt8]], header: [UInt8]) -> Route {
         guard !copies.isEmpty else { return self }
+        var replies = replies
+        for case let address? in copies.map({ ReplyAddress(key: $0, of: exchange) }) where !replies.contains(address) {
+            replies.append(address)
+        }
         return Route(
             key: key, virtualHost: virtualHost, exchange: exchange,
             queues: header.withUnsafeBytes { queues(for: $0, copies: copies) }, dependsOnHeaders: false,
-            version: version, reply: reply)
+            version: version, replies: replies)
+    }
+
+    /// The same route for a message whose replies have been delivered.
+    var withoutReplies: Route {
+        guard !replies.isEmpty else { return self }
+        return Route(
+            key: key, virtualHost: virtualHost, exchange: exchange, queues: queues, dependsOnHeaders: dependsOnHeaders,
+            version: version)
     }
 
     private func queues(for header: UnsafeRawBufferPointer, copies: [[UInt8]]) -> [Queue] {
@@ -123,7 +135,7 @@ struct Router {
         let route = Route(
             key: Array(key), virtualHost: virtualHost, exchange: found, queues: counted(queues),
             dependsOnHeaders: usedHeaders, version: node.topologyVersion,
-            reply: exchange.isEmpty && queues.isEmpty ? ReplyAddress(String(decoding: routingKey, as: UTF8.self)) : nil)
+            replies: queues.isEmpty ? ReplyAddress(key: routingKey, of: found).map { [$0] } ?? [] : [])
         recent[slot | 1] = recent[slot]
         recent[slot] = route
         return route

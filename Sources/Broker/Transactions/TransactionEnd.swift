@@ -321,7 +321,9 @@ final class TransactionEnd: CommitWaiter {
             if !isCommit {
                 if let record = publish.message.record { node.store.release(record) }
             } else if publish.message.isMandatory, publish.queues.isEmpty {
-                returns.append(publish)
+                // A direct reply keeps its place among the transaction's other replies.
+                node.deliverReplies(of: publish)
+                returns.append(Publish(message: publish.message, route: publish.route.withoutReplies, queues: []))
             } else {
                 carryOut(publish, from: channel, in: node)
             }

@@ -15,7 +15,7 @@
 ///     incarnation       only of a cluster member: the number of its last start
 public final class DataDirectory: Sendable {
     /// The version of the format that this program writes and reads.
-    public static let format = 5
+    public static let format = 6
 
     /// Where it is.
     public let path: String

@@ -1,4 +1,5 @@
 import AMQP
+import Journal
 import Management
 import Testing
 
@@ -25,6 +26,60 @@ struct ControlPublishTests {
         let refusal = EndpointError.refused(
             "the exchange", reason: "rejected Unable to publish message. Check queue limits.")
         #expect(results == [.success(true), .failure(refusal)])
+    }
+
+    private let persistent = OutgoingMessage(routingKey: "m", payload: [1], properties: ["delivery_mode": 2])
+
+    @Test("a persistent message is answered when the disk has it, or with the disk's error", arguments: [false, true])
+    func waitsForDisk(fails: Bool) throws {
+        let disk = CrashingDisk()
+        let node = try disk.start().node
+        let client = try WireClient(node, opening: [1])
+        client.send(QueueDeclare(queue: "m", durable: true), 1)
+        client.settle(disk)
+        var results: [Bool?] = []
+        let message = try EncodedMessage(persistent, exchange: "", about: "the exchange")
+        node.publish(message, vhost: "/", exchange: "", about: "the exchange") { results.append(try? $0.get()) }
+        client.tick()
+        #expect(results.isEmpty)
+        if fails { disk.failure = StorageError("no space") }
+        client.settle(disk)
+        #expect(results == [fails ? nil : true])
+    }
+
+    @Test("a message for a mirrored queue is answered when the mirrors have it")
+    func waitsForMirrors() throws {
+        let cluster = try TestCluster.mirroring()
+        #expect(cluster.run { (try? cluster.inSync("m", on: 1))?.count == 2 })
+        cluster.delay(1, to: 3, 300)
+        var results: [Result<Bool, EndpointError>] = []
+        let message = try EncodedMessage(persistent, exchange: "", about: "the exchange")
+        try cluster.node(1).publish(message, vhost: "/", exchange: "", about: "the exchange") { results.append($0) }
+        #expect(cluster.run { results == [.success(true)] })
+        #expect(try cluster.sequences("m", on: 3).count == 1)
+    }
+
+    @Test("properties that fill a frame reach a client of another node, and one more byte is refused")
+    func largeProperties() throws {
+        let cluster = try TestCluster.mirroring()
+        func encoded(_ padding: Int) throws -> EncodedMessage {
+            let text = JSONValue.string(String(repeating: "x", count: 255))
+            let properties: [String: JSONValue] = [
+                "headers": ["padding": .string(String(repeating: "x", count: padding))], "type": text, "app_id": text,
+                "reply_to": text, "message_id": text, "content_type": text,
+            ]
+            return try EncodedMessage(
+                OutgoingMessage(routingKey: "m", payload: [49], properties: properties), exchange: "", about: "it")
+        }
+        let room = Limits.headerBytes - (try encoded(0).header.count)
+        var results: [Bool?] = []
+        for message in [try encoded(room + 1), try encoded(room)] {
+            try cluster.node(1).publish(message, vhost: "/", exchange: "", about: "it") {
+                results.append(try? $0.get())
+            }
+        }
+        #expect(cluster.run { results == [nil, true] })
+        #expect(cluster.drain(try cluster.client(2), "m") == ["1"])
     }
 
     @Test("a message that a full queue on another node refuses is not reported as routed")

@@ -157,6 +157,29 @@ def dead_letter(bench):
 
 
 @behaviour
+def blind_dead_letter(bench):
+    """a dead letter goes to the keys of BCC too, also when it dies again, and x-death does not name them"""
+    channel, exchange, names = bound(bench)
+    found = []
+    for suffix, more in [("same", {}), ("other", {"x-dead-letter-routing-key": "a"})]:
+        first, second = bench.queue(suffix), bench.queue(suffix + "2")
+        middle = bench.exchange(suffix)
+        channel.exchange_declare(middle, "fanout")
+        channel.queue_declare(first, arguments={"x-dead-letter-exchange": middle, "x-max-length": 0, **more})
+        channel.queue_declare(second, arguments={"x-dead-letter-exchange": exchange, "x-max-length": 0})
+        channel.queue_bind(second, middle)
+        channel.queue_bind(names[0], exchange, first)
+        publish(channel, "", first, BCC=["c"])
+        wait_for_ready(channel, names[0], 1)
+        if not more:
+            wait_for_ready(channel, names[2], 1)
+        found.append([
+            [[key, "BCC" in headers, [death["routing-keys"] for death in headers["x-death"]]] for key, headers, *_ in each]
+            for each in contents(channel, names)])
+    return found
+
+
+@behaviour
 def management(bench):
     """a message that is published over HTTP goes to the keys of CC and BCC too"""
     channel, exchange, names = bound(bench)

@@ -3,7 +3,7 @@
 import pika
 from pika import spec
 
-from bench import Deliveries, behaviour, refusal, wait_until
+from bench import Deliveries, behaviour, drain, refusal, wait_until
 
 REPLY_TO = "amq.rabbitmq.reply-to"
 
@@ -125,3 +125,56 @@ def over_http(bench):
     answer = bench.api("POST", "/api/exchanges/%2F/amq.default/publish", {
         "routing_key": address, "payload": "reply", "payload_encoding": "string", "properties": {}})
     return [answer, replies.wait(1).bodies]
+
+
+@behaviour
+def beside_other_addresses(bench):
+    """a reply arrives once, whether its address is the routing key or in CC or BCC, and queues get the message too"""
+    first, server, one = asked(bench)
+    second, _, other = asked(bench)
+    copies = bench.queue("copies")
+    server.queue_declare(copies)
+    server.confirm_delivery()
+    for number, (key, headers) in enumerate([
+        (one, {"CC": [copies]}), (copies, {"CC": [one]}), ("nowhere", {"BCC": [one, other]}),
+        (one, {"CC": [one, other], "BCC": [copies]}),
+    ]):
+        server.basic_publish("", key, str(number).encode(), pika.BasicProperties(headers=headers))
+    return [
+        first.wait(4).bodies, second.wait(2).bodies, [sorted(each.headers) for each in first.properties],
+        drain(server, copies)]
+
+
+@behaviour
+def beside_full_queue(bench):
+    """a reply arrives although a full queue refuses the message"""
+    replies, server, address = asked(bench)
+    full = bench.queue("full")
+    server.queue_declare(full, arguments={"x-max-length": 0, "x-overflow": "reject-publish"})
+    wire = bench.wire()
+    wire.call(1, spec.Confirm.Select())
+    wire.publish(1, "", address, b"reply", mandatory=True, properties=spec.BasicProperties(headers={"CC": [full]}))
+    return [wire.read()["method"], replies.wait(1).bodies]
+
+
+@behaviour
+def dead_letter(bench):
+    """a dead letter that is sent to an address is a reply"""
+    replies, server, address = asked(bench)
+    source = bench.queue("source")
+    server.queue_declare(
+        source, arguments={"x-max-length": 0, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": address})
+    server.basic_publish("", source, b"dead")
+    return replies.wait(1).bodies
+
+
+@behaviour
+def other_exchanges(bench):
+    """no other exchange takes an address, not even one whose alternate is the default exchange"""
+    replies, server, address = asked(bench)
+    exchange = bench.exchange()
+    server.exchange_declare(exchange, arguments={"alternate-exchange": ""})
+    server.basic_publish(exchange, address, b"by the alternate")
+    server.basic_publish("amq.direct", address, b"by another exchange")
+    server.basic_publish("", address, b"by the default exchange")
+    return replies.wait(1).bodies

@@ -69,8 +69,9 @@ struct DeadLetterTarget: Hashable {
 /// The content header of a dead-lettered message: `x-death` lists its deaths, and the expiration is removed.
 struct DeathHeader {
     let bytes: [UInt8]
-    /// The keys in `CC`, if the dead letter goes to them too.
+    /// The keys of `CC` and `BCC`, and those of `BCC` alone, if the dead letter goes to them too.
     let copies: [[UInt8]]
+    let blindCopies: [[UInt8]]
     private let deaths: [FieldTable]
 
     private static let list = "x-death"
@@ -83,7 +84,7 @@ struct DeathHeader {
         do throws(WireError) {
             var parts = try HeaderParts(header)
             var headers = try parts.headers()
-            // The keys of `BCC` are gone: consumers must not see them.
+            // `x-death` leaves out the keys of `BCC`: consumers must not see them.
             let copies = headers[CopyHeader.open.rawValue]?.routingKeys ?? []
             let routingKeys = ([Array(key.routingKey)] + copies).map(FieldValue.bytes)
             var death: FieldTable = [
@@ -94,12 +95,12 @@ struct DeathHeader {
             if let expiration = parts.expiration { death["original-expiration"] = .bytes(expiration) }
             deaths = Self.add(death, to: &headers)
             if !keepsCopies { headers[CopyHeader.open.rawValue] = nil }
-            var seen: Set<[UInt8]> = []
-            self.copies = keepsCopies ? Array(copies.filter { seen.insert($0).inserted }.prefix(Limits.copyKeys)) : []
+            blindCopies = keepsCopies ? key.blindCopies : []
+            self.copies = keepsCopies ? Array((copies + blindCopies).distinct.prefix(Limits.copyKeys)) : []
             parts.setHeaders(headers)
             parts.expiration = nil
             bytes = parts.payload
-            guard bytes.count <= Int(Limits.frameMax) - FrameHeader.overhead else { return nil }
+            guard bytes.count <= Limits.headerBytes else { return nil }
         } catch {
             return nil
         }

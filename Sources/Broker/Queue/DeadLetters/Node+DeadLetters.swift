@@ -145,11 +145,8 @@ extension Node {
     ) -> Publish? {
         let bytes = store.memory.bytes(of: record)
         let shape = MessageRecord.shape(of: bytes)
-        guard let letter = letter(UnsafeRawPointer(bytes), shape, of: queue, to: target, reason) else { return nil }
-        guard !letter.queues.isEmpty else {
-            countUnroutable(letter)
-            return nil
-        }
+        guard let letter = letter(UnsafeRawPointer(bytes), shape, of: queue, to: target, reason), letter.isRouted
+        else { return nil }
         let fresh = store.allocate(key: letter.key, header: letter.header.bytes, bodyBytes: shape.bodyBytes)
         if shape.isChunked, movingChunks {
             store.bodies.moveChunks(from: record, to: fresh)
@@ -189,10 +186,7 @@ extension Node {
         // A dead letter that cannot be written would wait for ever.
         guard let letter = letter(start, shape, of: queue, to: target, reason) else { return .gone }
         guard !keeps(letter.queues) else { return .kept }
-        guard !letter.queues.isEmpty else {
-            countUnroutable(letter)
-            return .gone
-        }
+        guard letter.isRouted else { return .gone }
         let fresh = store.allocate(key: letter.key, header: letter.header.bytes, bodyBytes: shape.bodyBytes)
         store.storeBody(UnsafeRawBufferPointer(start: start + shape.bodyOffset, count: shape.bodyBytes), in: fresh)
         return .published(letter.publish(fresh, bodyBytes: shape.bodyBytes))
@@ -205,6 +199,10 @@ extension Node {
         let route: Route
         let queues: [Queue]
         let isPersistent: Bool
+
+        /// A dead letter that goes nowhere is in no counter, as in RabbitMQ: the counter of unroutable messages tells of
+        /// publishers' mistakes.
+        var isRouted: Bool { !queues.isEmpty || !route.replies.isEmpty }
 
         func publish(_ record: RecordPosition, bodyBytes: Int) -> Publish {
             let message = PublishedMessage(record: record, bodyBytes: bodyBytes, isPersistent: isPersistent)
@@ -240,11 +238,8 @@ extension Node {
         if reason != .rejected { queues.removeAll { header.isCycle($0.name) } }
         // Each queue keeps an entry for the dead letter, and there may be very many.
         deadLetters.bytes -= queues.count * MemoryLayout<QueueEntry>.stride
-        return Letter(key: key, header: header, route: route, queues: queues, isPersistent: scan.deliveryMode == 2)
-    }
-
-    private func countUnroutable(_ letter: Letter) {
-        let message = PublishedMessage(record: nil, bodyBytes: 0, isPersistent: false)
-        publish(Publish(message: message, route: letter.route, queues: []), from: .deadLetter)
+        return Letter(
+            key: key + header.blindCopies.shortStrings, header: header, route: route, queues: queues,
+            isPersistent: scan.deliveryMode == 2)
     }
 }

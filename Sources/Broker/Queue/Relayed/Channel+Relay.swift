@@ -13,14 +13,11 @@ extension Channel {
         }
         // Deleted queues are left out. If another node leads a queue by now, the message is refused, or passed on with
         // its transaction.
-        // The sender of a direct reply has only an address, which may be one of another virtual host.
-        let queues = ids.compactMap { node.queue(id: $0) }.filter {
-            !$0.isForReplies || $0.virtualHost === connection.virtualHost
-        }
+        let queues = ids.compactMap { node.queue(id: $0) }.filter { !$0.isForReplies }
         let route = Route(
             key: Array(payload), virtualHost: connection.virtualHost, exchange: relays.exchange, queues: queues,
             dependsOnHeaders: false, version: node.topologyVersion, isRelayed: true,
-            isDeadLetter: isDeadLetter)
+            isDeadLetter: isDeadLetter, replies: ids.compactMap { ReplyAddress(node: node.number, id: $0) })
         lastRoute = route
         return (route, key)
     }

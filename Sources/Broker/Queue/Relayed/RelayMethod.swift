@@ -3,8 +3,8 @@ internal import AMQP
 /// A publish on a relay. It is like `basic.publish`, but names the queues, because the node of the client has already
 /// routed it. No client may send it.
 ///
-/// Sizes in bytes: class 2, method 2, kind 2 (1 for a dead letter, else 0), exchange and routing key as short strings,
-/// then the ids of the queues, 8 each.
+/// Sizes in bytes: class 2, method 2, kind 2 (1 for a dead letter, else 0), size of the key 2, the key as `MessageRecord`
+/// has it, then the ids of the queues, 8 each.
 enum RelayPublish {
     static let id = MethodID(classID: 60, methodID: 0xFF01)
 
@@ -13,6 +13,7 @@ enum RelayPublish {
     ) {
         writer.write(id.rawValue)
         writer.write(UInt16(isDeadLetter ? 1 : 0))
+        writer.write(UInt16(truncatingIfNeeded: key.count))
         writer.write(key)
         for queue in queues { writer.write(queue) }
     }
@@ -23,16 +24,16 @@ enum RelayPublish {
     ) -> (key: UnsafeRawBufferPointer, queues: [UInt64], isDeadLetter: Bool)? {
         var reader = WireReader(payload)
         guard (try? reader.readUInt32()) != nil, let kind = try? reader.readUInt16(),
-            let exchange = try? reader.readShortBytes(), let routingKey = try? reader.readShortBytes()
+            let keyBytes = try? reader.readUInt16(), let key = try? reader.readBytes(Int(keyBytes)),
+            PublishMethod(key: key) != nil
         else { return nil }
-        let count = exchange.count + routingKey.count + 2
         guard reader.remaining > 0, reader.remaining.isMultiple(of: 8) else { return nil }
         var queues: [UInt64] = []
         while reader.remaining > 0 {
             guard let queue = try? reader.readUInt64() else { return nil }
             queues.append(queue)
         }
-        return (UnsafeRawBufferPointer(rebasing: payload[6..<6 + count]), queues, kind == 1)
+        return (key, queues, kind == 1)
     }
 }
 

@@ -5,6 +5,8 @@ internal import Journal
 enum MirrorWaiter {
     /// The confirm of a channel's publish.
     case confirm(Channel, number: UInt64)
+    /// The answer to a publish of the control plane.
+    case control(UInt64)
     /// A transaction's commit.
     case commit(TransactionEnd)
     /// The end of a message whose dead letter is in this queue.
@@ -486,6 +488,7 @@ final class MirrorLeader {
             guard channel.phase == .open else { return }
             channel.settleConfirms(number, through: number, isRefused: !isDone)
             if isDone, let recorder = node.recorder, recorder.isWatching { recorder.mirrored(queue, for: channel) }
+        case .control(let number): node.answerControl(number, isDone ? .done : .failed(.leaderChanged))
         case .commit(let end): end.partEnded(isDone: isDone, in: node)
         case .deadLetter(let letter): letter.goOn(isDone: isDone)
         }
