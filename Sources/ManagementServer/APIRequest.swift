@@ -96,26 +96,13 @@ struct APIRequest: Sendable {
     /// queue have fewer.
     static let valuesMax = 131_072
 
-    /// About how many values there are in the body, without parsing it.
-    private var valueCount: Int {
-        var count = 0
-        var isText = false
-        var isEscaped = false
-        for byte in body {
-            switch byte {
-            case _ where isEscaped: isEscaped = false
-            case UInt8(ascii: "\\"): isEscaped = isText
-            case UInt8(ascii: "\""): isText.toggle()
-            case UInt8(ascii: ","), UInt8(ascii: "["), UInt8(ascii: "{"): if !isText { count += 1 }
-            default: break
-            }
-        }
-        return count
-    }
-
     /// The body as JSON. Throws `not_json`, as RabbitMQ does, or the problem of a field.
     func json<Value: Decodable>(_ type: Value.Type, valuesMax: Int = valuesMax) throws(APIFailure) -> Value {
-        guard valueCount <= valuesMax else { throw .bad("more than \(valuesMax) values") }
+        // The decoder also reads UTF-16 and UTF-32, which `JSONExtent` would measure wrongly. JSON in UTF-8 has no zeros.
+        guard !body.contains(0) else { throw .bad("not_json") }
+        let extent = JSONExtent(body)
+        guard extent.values <= valuesMax else { throw .bad("more than \(valuesMax) values") }
+        guard extent.depth <= JSONExtent.maxDepth else { throw .bad("nested more than \(JSONExtent.maxDepth) deep") }
         do {
             // An empty body means no settings.
             return try JSONDecoder().decode(type, from: Data(body.isEmpty ? Array("{}".utf8) : body))

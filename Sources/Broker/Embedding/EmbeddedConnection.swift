@@ -45,7 +45,7 @@ public final class EmbeddedConnection: Sendable {
     public func declareQueue(
         _ name: String, durable: Bool = true, exclusive: Bool = false, autoDelete: Bool = false
     ) async throws(BrokerError) {
-        try await call { [wire] _, completed in
+        try await call(naming: name) { [wire] _, completed in
             wire.send(
                 QueueDeclare(queue: name, durable: durable, exclusive: exclusive, autoDelete: autoDelete), completed)
         }
@@ -53,7 +53,7 @@ public final class EmbeddedConnection: Sendable {
 
     /// Binds a queue to an exchange with a routing key.
     public func bindQueue(_ queue: String, to exchange: String, routingKey: String) async throws(BrokerError) {
-        try await call { [wire] _, completed in
+        try await call(naming: queue, exchange, routingKey) { [wire] _, completed in
             wire.send(QueueBind(queue: queue, exchange: exchange, routingKey: routingKey), completed)
         }
     }
@@ -63,7 +63,7 @@ public final class EmbeddedConnection: Sendable {
     public func publish(
         _ body: [UInt8], exchange: String = "", routingKey: String, persistent: Bool = true
     ) async throws(BrokerError) {
-        try await call { [wire] _, completed in
+        try await call(naming: exchange, routingKey) { [wire] _, completed in
             wire.publish(body, exchange: exchange, routingKey: routingKey, persistent: persistent, completed)
         }
     }
@@ -76,7 +76,7 @@ public final class EmbeddedConnection: Sendable {
         let (stream, continuation) = AsyncThrowingStream.makeStream(of: EmbeddedDelivery.self)
         // The sequence keeps its connection alive until it ends.
         continuation.onTermination = { [self] _ in withExtendedLifetime(self) {} }
-        try await call { [wire, loop] _, completed in
+        try await call(naming: queue) { [wire, loop] _, completed in
             wire.consume(queue, prefetch: max(prefetch, 1), loop: loop, continuation, completed)
         }
         return stream
@@ -92,10 +92,15 @@ public final class EmbeddedConnection: Sendable {
         }
     }
 
-    /// Runs `work` on the node's loop and waits for its completion.
+    /// Runs `work` on the node's loop and waits for its completion. Refuses names that do not fit into a method: cut
+    /// off, they would name another queue.
     private func call(
-        _ work: @escaping @Sendable (Node, @escaping EmbeddedWire.Completion) -> Void
+        naming names: String..., work: @escaping @Sendable (Node, @escaping EmbeddedWire.Completion) -> Void
     ) async throws(BrokerError) {
+        guard names.allSatisfy({ $0.utf8.count <= UInt8.max }) else {
+            let refusal = ProtocolException(.preconditionFailed, "names and routing keys have up to 255 bytes")
+            throw .refused(code: refusal.code.rawValue, text: refusal.text)
+        }
         let result: Result<Void, BrokerError> = await withCheckedContinuation { continuation in
             loop.perform { node in
                 guard let node else { return continuation.resume(returning: .failure(.stopped)) }
@@ -144,7 +149,8 @@ public struct EmbeddedDelivery: Sendable {
 public enum BrokerError: Error, Hashable, Sendable {
     /// The node has stopped, or the connection was closed.
     case stopped
-    /// The broker closed the channel or the connection with this reply code and text.
+    /// The broker refused the call with this reply code and text. Unless a name was too long, it has closed the
+    /// connection.
     case refused(code: UInt16, text: String)
     /// No queue took the message.
     case returned

@@ -1,0 +1,33 @@
+/// How large a JSON text is, measured without parsing it. A body is decoded only if it is within the limits.
+struct JSONExtent {
+    /// The deepest nesting that is decoded: AMQP's 32 levels of a field table, and the objects around such a table in
+    /// definitions. The time to decode a `JSONValue` grows with the square of its depth.
+    static let maxDepth = 40
+
+    /// About how many values there are.
+    private(set) var values = 0
+    /// The most arrays and objects that are open at a time.
+    private(set) var depth = 0
+
+    /// Measures UTF-8, which need not be valid JSON.
+    init(_ text: some Sequence<UInt8>) {
+        var open = 0
+        var isText = false
+        var isEscaped = false
+        for byte in text {
+            switch byte {
+            case _ where isEscaped: isEscaped = false
+            case UInt8(ascii: "\\"): isEscaped = isText
+            case UInt8(ascii: "\""): isText.toggle()
+            case _ where isText: break
+            case UInt8(ascii: ","): values += 1
+            case UInt8(ascii: "["), UInt8(ascii: "{"):
+                values += 1
+                open += 1
+                depth = max(depth, open)
+            case UInt8(ascii: "]"), UInt8(ascii: "}"): open = max(0, open - 1)
+            default: break
+            }
+        }
+    }
+}
