@@ -13,6 +13,7 @@ struct FuzzTests {
         let outcome = try await fuzz("--first", "1", "--sequences", "50")
         #expect(outcome.status == 0, "\(outcome.output)\(outcome.errors)")
         #expect(outcome.output.contains(" equal, 0 different, "), "\(outcome.output)\(outcome.errors)")
+        #expect(outcome.output.contains(/\n +[1-9]\d* consumers_give_back_one_by_one\n/), "\(outcome.output)")
     }
 
     @Test("a queue that drops messages on Warren alone is found, and the sequence is shrunk")

@@ -5,7 +5,8 @@
     fuzz.py AMQP_PORT,HTTP_PORT --rabbitmq AMQP_PORT,HTTP_PORT     uses brokers that run on this machine already
 
 A difference is shrunk to a few steps and printed with both answers. Mend it, and paste the steps into
-found_by_fuzzing.py. What is not compared, and why, is in fuzzer/leeway.py.
+found_by_fuzzing.py. What is not compared, and why, is in fuzzer/leeway.py; a run ends with how many steps each of its
+rules took out.
 """
 
 import argparse
@@ -17,7 +18,7 @@ import signal
 import sys
 
 from bench import Bench
-from fuzzer import player, sequences
+from fuzzer import leeway, player, sequences
 from fuzzer.steps import Step
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "TestSupport" / "scripts"))
@@ -35,14 +36,15 @@ class Pair:
     def __init__(self, rabbitmq, warren):
         self.hosts = [rabbitmq, warren]
 
-    def play(self, steps, quiet_rounds=player.PATIENT_ROUNDS):
-        return [player.transcript(host, steps, quiet_rounds) for host in self.hosts]
+    def play(self, steps):
+        return [player.transcript(host, steps) for host in self.hosts]
 
-    def judge(self, steps):
+    def judge(self, steps, taken_out=None):
         """("equal", played steps), ("different", steps up to the difference), or ("undecided", …) where the
         difference does not repeat or RabbitMQ does not agree with itself. The first play is hasty, and only its
-        "equal" is believed."""
-        expected, found = self.play(steps, 1)
+        "equal" is believed. `taken_out` gets the rules against each step that RabbitMQ's first play has skipped."""
+        rabbitmq, warren = self.hosts
+        expected, found = player.transcript(rabbitmq, steps, 1, taken_out), player.transcript(warren, steps, 1)
         if expected == found:
             return "equal", played(steps, expected)
         first = None
@@ -140,9 +142,9 @@ def virtual_host(broker, policy=None):
 
 def hunt(pair, seeds, left_out, most_differences):
     """Prints the differences and a summary. True if the brokers agree."""
-    verdicts, step_count = {"equal": [], "different": [], "undecided": []}, 0
+    verdicts, step_count, taken_out = {"equal": [], "different": [], "undecided": []}, 0, []
     for seed in seeds:
-        verdict, steps = pair.judge(sequences.sequence(seed, left_out))
+        verdict, steps = pair.judge(sequences.sequence(seed, left_out), taken_out)
         verdicts[verdict].append(seed)
         step_count += len(steps)
         if verdict == "different":
@@ -152,6 +154,10 @@ def hunt(pair, seeds, left_out, most_differences):
             print(f"seed {seed} is undecided: the answers change from one play to the next")
         if len(verdicts["different"]) == most_differences:
             break
+    print(f"the rules of leeway.py took out {len(taken_out)} steps; several rules may count the same step:")
+    counts = {name: sum(name in rules for rules in taken_out) for name in leeway.RULES}
+    for name in sorted(counts, key=counts.get, reverse=True):
+        print(f"{counts[name]:8} {name}")
     print(", ".join(f"{len(found)} {verdict}" for verdict, found in verdicts.items()) + f"; {step_count} steps")
     return not verdicts["different"] and len(verdicts["undecided"]) <= MOST_UNDECIDED * len(seeds)
 
@@ -167,8 +173,13 @@ def main():
         "--without", nargs="+", default=[], choices=sequences.FEATURES, metavar="FEATURE",
         help="leaves out features: " + ", ".join(sequences.FEATURES))
     parser.add_argument(
+        "--without-rules", nargs="+", default=[], choices=leeway.RULES, metavar="RULE",
+        help="plays the steps that these rules of leeway.py would take out")
+    parser.add_argument(
         "--mistake", action="store_true", help="limits Warren's queues to two messages, to show that this is found")
     arguments = parser.parse_args()
+    for name in set(arguments.without_rules):
+        del leeway.RULES[name]
     # Like Ctrl-C, so that the virtual hosts are deleted.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     sys.stdout.reconfigure(line_buffering=True)

@@ -2,11 +2,11 @@
 extension ClassicQueue {
     /// Drops expired messages at the head only: as in RabbitMQ, a message expires when it gets there. Returns false if
     /// the slice ended first or a message cannot be dead-lettered yet; the rest follows later.
-    func dropExpired() -> Bool {
+    func dropExpired(includingNow: Bool = false) -> Bool {
         // A mirror leaves that to its leader.
         guard queue.isLocal else { return true }
         var budget = Limits.sliceEntries
-        while let expiry = firstExpiry, expiry < node.now.nanoseconds {
+        while let expiry = firstExpiry, expiry < node.now.nanoseconds + (includingNow ? 1 : 0) {
             let isForConsumer = arrivalForConsumer.map { $0.nanoseconds <= expiry } ?? false
             guard budget > 0, !isForConsumer else {
                 watch(until: Instant(nanoseconds: node.now.nanoseconds + 1))

@@ -163,6 +163,8 @@ final class ClassicQueue {
         }
         var budget = Limits.deliveriesPerTurn
         deliverWaiting(budget: &budget)
+        // A message with no time to live that no consumer has taken must not keep out the next one of the same read.
+        if hasExpiring, rotation.activeCount == 0 { _ = dropExpired(includingNow: true) }
     }
 
     /// Whether the oldest messages must go. A queue that refuses publishes keeps them, also when commits and requeued

@@ -2,13 +2,16 @@
 
 A rule takes a step's method and fields, its `Channel` and the `Player`. The player skips the step if a rule is true. So
 the rules also hold for a sequence that was shrunk.
+
+A rule is for RabbitMQ's chance, or for a difference that Warren wants. It must not hide a gap of Warren's: fuzz.py prints
+how many steps each rule took out, and `--without-rules NAME` shows what they would have found.
 """
 
 import re
 
 from fuzzer.steps import REPLY_ADDRESS, REPLY_QUEUE
 
-RULES = []
+RULES = {}
 
 # Text that a broker makes up, and what stands for it.
 MADE_UP = [
@@ -34,12 +37,13 @@ def is_next_tag(tag, channel):
     return tag == channel.last_tag + 1 or tag == channel.last_tag and channel.last_was_reply
 
 
-def is_left_out(method, fields, channel, player):
-    return any(each(method, fields, channel, player) for each in RULES)
+def rules_against(method, fields, channel, player):
+    """The names of the rules that take this step out."""
+    return [name for name, applies in RULES.items() if applies(method, fields, channel, player)]
 
 
 def rule(function):
-    RULES.append(function)
+    RULES[function.__name__] = function
     return function
 
 
@@ -53,6 +57,12 @@ def is_limited(arguments):
 
 def refuses_when_full(arguments):
     return is_limited(arguments) and arguments.get("x-overflow", "").startswith("reject-publish")
+
+
+def keys_of(fields):
+    """All routing keys of a publish."""
+    headers = fields.get("headers", {})
+    return {fields.get("routing_key", ""), *headers.get("CC", []), *headers.get("BCC", [])}
 
 
 def arguments_of(fields, channel, player):
@@ -128,7 +138,8 @@ def automatic_acks_race_with_limit(method, fields, channel, player):
 @rule
 def commit_cannot_be_refused(method, fields, channel, player):
     """Warren commits into a full queue with reject-publish (Reliability.md). RabbitMQ commits a part, and says so."""
-    return method == "tx.commit" and any(refuses_when_full(queue.arguments) for queue in player.queues.values())
+    publishes = method == "tx.commit" and "basic.publish" in channel.uncommitted_methods
+    return publishes and any(refuses_when_full(queue.arguments) for queue in player.queues.values())
 
 
 @rule
@@ -168,23 +179,13 @@ def transaction_routes_at_the_publish(method, fields, channel, player):
     """Through the default exchange, RabbitMQ also reaches a queue that is declared between the publish and the commit."""
     if method != "basic.publish" or not channel.is_transactional or fields.get("exchange"):
         return False
-    headers = fields.get("headers", {})
-    keys = {fields.get("routing_key", ""), *headers.get("CC", []), *headers.get("BCC", [])}
-    return any(re.fullmatch(r"q\d", key) for key in keys - set(player.queues))
+    return any(re.fullmatch(r"q\d", key) for key in keys_of(fields) - set(player.queues))
 
 
 @rule
 def direct_reply_waits_for_commit(method, fields, channel, player):
     """RabbitMQ sends a direct reply at once, also in a transaction. Warren sends it at the commit."""
-    return channel.is_transactional and fields.get("routing_key", "").startswith(REPLY_QUEUE)
-
-
-@rule
-def dead_letters_forget_bcc(method, fields, channel, player):
-    """RabbitMQ routes a dead letter by its BCC keys too. Warren does not store them."""
-    return "BCC" in fields.get("headers", {}) and any(
-        "x-dead-letter-exchange" in queue.arguments and "x-dead-letter-routing-key" not in queue.arguments
-        for queue in player.queues.values())
+    return channel.is_transactional and method == "basic.publish" and any(key.startswith(REPLY_QUEUE) for key in keys_of(fields))
 
 
 @rule
@@ -192,7 +193,8 @@ def auto_delete_queue_takes_messages_back(method, fields, channel, player):
     """When the last consumer's channel closes, RabbitMQ deletes the queue at once. Warren first takes back the held
     messages, and dead-letters those beyond a limit."""
     queue = player.queues.get(channel.queue_name(fields)) if method in ("basic.consume", "basic.get") else None
-    return queue and queue.is_auto_delete and "x-dead-letter-exchange" in queue.arguments and not fields.get("no_ack")
+    is_held = queue and queue.is_auto_delete and not fields.get("no_ack")
+    return is_held and "x-dead-letter-exchange" in queue.arguments and is_limited(queue.arguments)
 
 
 @rule
@@ -225,10 +227,13 @@ def lazy_queue_keeps_expiration(method, fields, channel, player):
 
 @rule
 def successor_begins_at_once(method, fields, channel, player):
-    """The two classic queues let the next single active consumer begin at different moments."""
+    """When the single active consumer of a classic queue is cancelled, Warren gives the waiting messages to the next one.
+    RabbitMQ leaves them until something else happens in the queue."""
     consumer = channel.consumers.get(fields.get("consumer_tag")) if method == "basic.cancel" else None
     queue = consumer and player.queues.get(consumer["queue"])
-    return queue and queue.arguments.get("x-single-active-consumer") and not is_quorum(queue.arguments)
+    if not queue or not queue.arguments.get("x-single-active-consumer") or is_quorum(queue.arguments):
+        return False
+    return sum(each["queue"] == consumer["queue"] for other in player.channels.values() for each in other.consumers.values()) > 1
 
 
 @rule

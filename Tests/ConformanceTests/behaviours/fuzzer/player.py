@@ -74,10 +74,12 @@ class Channel:
 class Player:
     """The client's side of one sequence. Connections and channels open when a step needs them, also after an error.
 
-    `quiet_rounds` is the patience of the barrier after each step: see `settle`.
+    `quiet_rounds` is the patience of the barrier after each step: see `settle`. `taken_out` is a list that gets, for each
+    skipped step, the names of the rules against it.
     """
 
-    def __init__(self, parameters, quiet_rounds):
+    def __init__(self, parameters, quiet_rounds, taken_out):
+        self.taken_out = taken_out
         self.parameters = parameters
         self.quiet_rounds = quiet_rounds
         self.wires = {}
@@ -94,7 +96,10 @@ class Player:
         cannot be played now."""
         channel = self.channel(step.channel)
         fields = self.resolved(step, channel)
-        if fields is None or leeway.is_left_out(step.method, fields, channel, self):
+        if fields is None:
+            return None
+        if rules := leeway.rules_against(step.method, fields, channel, self):
+            self.taken_out.append(rules)
             return None
         self.events, self.arrivals = [], []
         if step.method == "basic.publish":
@@ -135,12 +140,17 @@ class Player:
                 return None
             held = channel.held[fields.pop("held") % len(channel.held)]
             fields["delivery_tag"] = held.peak if fields.get("multiple") else held.tag
-        for name, value in step.fields.items():
-            if value == REPLY_ADDRESS:
-                if self.reply_address is None:
-                    return None
-                fields[name] = self.reply_address
-        return fields
+        if REPLY_ADDRESS not in str(step):
+            return fields
+        return self.reply_address and self.addressed(fields)
+
+    def addressed(self, value):
+        """A value with this broker's address for `REPLY_ADDRESS`, also among the keys of CC and BCC."""
+        if isinstance(value, dict):
+            return {name: self.addressed(each) for name, each in value.items()}
+        if isinstance(value, list):
+            return [self.addressed(each) for each in value]
+        return self.reply_address if value == REPLY_ADDRESS else value
 
     def publish(self, channel, fields):
         properties = spec.BasicProperties(**{name: fields[name] for name in PROPERTIES & set(fields)})
@@ -371,9 +381,9 @@ def read_content(wire):
     return {"body": body.decode(), **{name: value for name, value in vars(properties).items() if value is not None}}
 
 
-def transcript(parameters, steps, quiet_rounds=PATIENT_ROUNDS):
+def transcript(parameters, steps, quiet_rounds=PATIENT_ROUNDS, taken_out=None):
     """The answers to each step. A broker that stops answering ends the list with a line that says so."""
-    player, answers = Player(parameters, quiet_rounds), []
+    player, answers = Player(parameters, quiet_rounds, [] if taken_out is None else taken_out), []
     try:
         for step in steps:
             answers.append(player.play(step))

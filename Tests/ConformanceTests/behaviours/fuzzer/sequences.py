@@ -232,7 +232,12 @@ class Generator:
                 bodies=self.bodies())
         if self.chance(0.1):
             return self.step("queue.declare", queue=REPLY_QUEUE, passive=self.chance(0.5))
-        return self.step("basic.publish", routing_key=REPLY_ADDRESS, mandatory=self.chance(0.3), bodies=self.bodies())
+        key, headers = REPLY_ADDRESS, {}
+        if self.chance(0.4):
+            key, copy = self.pick((key, self.queue()), (self.queue(), key), (key, key))
+            headers[self.pick("CC", "BCC")] = [copy]
+        return self.step(
+            "basic.publish", routing_key=key, headers=headers, mandatory=self.chance(0.3), bodies=self.bodies())
 
     # Consuming
 
