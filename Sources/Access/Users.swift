@@ -18,7 +18,7 @@ public struct Users: Sendable {
 
     /// Adds a user, or changes its password.
     public mutating func add(_ name: String, password: String) {
-        fixed.removeAll { $0.name == name }
+        fixed.removeAll { $0.name.utf8.elementsEqual(name.utf8) }
         if name == Self.guest { hasGuest = password == Self.guest }
         if name != Self.guest || !hasGuest { fixed.append((name, PasswordHash(password: password))) }
     }

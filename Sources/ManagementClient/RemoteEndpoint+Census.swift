@@ -51,7 +51,7 @@ extension RemoteEndpoint: QueueCounting {
     private func completed(_ census: QueueCensus, vhost: String?) async throws(EndpointError) -> QueueCensus {
         let nodes = census.answeringNodes
         var others: [QueueCensus.Entry]
-        if let last = recent.withLock({ $0.others }), last.vhost == vhost, last.beside == nodes,
+        if let last = recent.withLock({ $0.others }), last.vhost === vhost, last.beside == nodes,
             .now - last.at < QueueCensus.missingNodesInterval
         {
             others = last.entries
@@ -81,7 +81,7 @@ extension RemoteEndpoint: QueueCounting {
         {
             return .failure(.init(reason: "there are too many vhosts to check the user's permissions"))
         }
-        let open = Set(all.filter { !$0.isClosed && (vhost == nil || $0.name == vhost) }.map(\.name))
+        let open = Set(all.filter { !$0.isClosed && (vhost == nil || $0.name === vhost) }.map(\.name.exact))
         guard !open.isEmpty else { return .failure(.init(reason: "the user has no permission in this vhost")) }
         do throws(MetricsScraper.Failure) {
             guard capabilities.product == .lavinMQ, scraper.addresses.named.isEmpty else {

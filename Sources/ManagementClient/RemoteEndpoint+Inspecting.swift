@@ -62,7 +62,7 @@ extension RemoteEndpoint {
         let closed = try await closedVhosts(among: vhosts.map(\.name))
         let list = vhosts.sorted { $0.name < $1.name }.map { vhost in
             var vhost = vhost
-            vhost.isClosed = closed.contains(vhost.name)
+            vhost.isClosed = closed.contains(vhost.name.exact)
             return vhost
         }
         recent.withLock { $0.vhosts = (list, .now) }
@@ -71,14 +71,14 @@ extension RemoteEndpoint {
 
     /// The vhosts that the user sees but has no permission in: with the tag "monitoring", RabbitMQ lists all vhosts.
     /// Every vhost has a default exchange, so one request for default exchanges finds the vhosts with permission.
-    private func closedVhosts(among names: [String]) async throws(EndpointError) -> Set<String> {
+    private func closedVhosts(among names: [String]) async throws(EndpointError) -> Set<ExactName> {
         let capabilities = try await capabilities()
         guard [.rabbitMQ, .warren].contains(capabilities.product), capabilities.user?.has(.monitoring) == true else {
             return []
         }
         let path = "/api/exchanges?page=1&page_size=\(EndpointCapabilities.largestPage)&name=%5E%24&use_regex=true"
         let open: Page<ExchangeInfo> = try await get(path, "the list of exchanges", tag: "management")
-        return open.isWhole ? Set(names).subtracting(open.items.map(\.vhost)) : []
+        return open.isWhole ? Set(names.map(\.exact)).subtracting(open.items.map(\.vhost.exact)) : []
     }
 
     /// One page of a list. If the broker sends the whole list, the page is cut out here. `/api/exchanges/VHOST` lists

@@ -35,7 +35,7 @@ extension ManagementAPI {
         var vhost = try request.json(VhostMetadata.self)
         vhost.name = try request.parameter("vhost")
         let tracing = try request.json(TracingBody.self).tracing
-        let known = try await endpoint.settings([.vhost], vhost: nil, name: nil).vhosts.first { $0.name == vhost.name }
+        let known = try await endpoint.settings([.vhost], vhost: nil, name: nil).vhosts.first { $0.name === vhost.name }
         vhost.defaultQueueType = vhost.defaultQueueType ?? known?.defaultQueueType
         var settings = [Setting.vhost(vhost)]
         // The user who makes a vhost may do everything in it, as in RabbitMQ.
@@ -77,7 +77,7 @@ extension ManagementAPI {
     func clearLimit(_ request: APIRequest) async throws -> APIReply {
         let kind: Setting.Kind = request.parameters["vhost"] == nil ? .userLimit : .vhostLimit
         let name = try request.parameter("name")
-        try await endpoint.clear(try await settings(kind, of: request).map(\.id).filter { $0.detail == name })
+        try await endpoint.clear(try await settings(kind, of: request).map(\.id).filter { $0.detail === name })
         return .done
     }
 
@@ -119,7 +119,7 @@ extension ManagementAPI {
         return try await endpoint.settings(
             [.vhostLimit, .operatorPolicy], vhost: request.parameters["vhost"], name: nil
         )
-        .parameters.filter { (component == nil || $0.component == component) && (name == nil || $0.name == name) }
+        .parameters.filter { (component == nil || $0.component == component) && (name == nil || $0.name === name) }
     }
 
     func parameters(_ request: APIRequest) async throws -> APIReply { try .json(try await findParameters(request)) }

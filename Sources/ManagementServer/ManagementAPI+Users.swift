@@ -36,8 +36,8 @@ extension ManagementAPI {
     }
 
     func usersWithoutPermissions(_ request: APIRequest) async throws -> APIReply {
-        let permitted = Set(try await endpoint.settings([.permission], vhost: nil, name: nil).map(\.id.name))
-        return try .json(try await shownUsers().filter { !permitted.contains($0.name) })
+        let permitted = Set(try await endpoint.settings([.permission], vhost: nil, name: nil).map(\.id.name.exact))
+        return try .json(try await shownUsers().filter { !permitted.contains($0.name.exact) })
     }
 
     private struct UserBody: Decodable {
@@ -120,7 +120,7 @@ extension ManagementAPI {
     func topicPermission(_ request: APIRequest) async throws -> APIReply {
         let exchange = request.parameters["exchange"]
         let found = try await settings(.topicPermission, of: request).topicPermissions
-            .filter { exchange == nil || $0.exchange == exchange }
+            .filter { exchange == nil || $0.exchange === exchange }
         guard !found.isEmpty else { throw APIFailure.notFound }
         return try .json(found)
     }

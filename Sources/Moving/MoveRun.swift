@@ -256,7 +256,7 @@ final class MoveRun: @unchecked Sendable {
             let match = try MessageMatch(message)
             guard match.satisfies(order.selection, at: Int(Date().timeIntervalSince1970)) else { return .unselected }
             if order.target == .origin {
-                guard let origin = match.origin, origin != order.from.name else { return .unroutable }
+                guard let origin = match.origin, origin !== order.from.name else { return .unroutable }
                 place.key = origin
             }
         }
@@ -303,7 +303,7 @@ final class MoveRun: @unchecked Sendable {
     }
 
     private func template(_ place: (exchange: String, key: String)) -> PublishTemplate {
-        if let template, template.exchange == place.exchange, template.key == place.key { return template.value }
+        if let template, template.exchange === place.exchange, template.key === place.key { return template.value }
         let value = PublishTemplate(exchange: place.exchange, routingKey: place.key, mandatory: true)
         template = (place.exchange, place.key, value)
         return value

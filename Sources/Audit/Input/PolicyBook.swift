@@ -19,14 +19,14 @@ struct PolicyBook {
     /// The highest priority first.
     private var entries: [Group: [Entry]] = [:]
     /// By vhost, without operator policies.
-    private let ordinary: [String: [PolicyInfo]]
+    private let ordinary: [ExactName: [PolicyInfo]]
     private let byName: [ObjectID: PolicyInfo]
-    private let topPriority: [String: Int]
+    private let topPriority: [ExactName: Int]
     /// The policies whose patterns cannot be matched here.
     private(set) var unreadable: [PolicyInfo] = []
 
     init(_ policies: [PolicyInfo]) {
-        ordinary = Dictionary(grouping: policies.filter { !$0.isOperator }, by: \.vhost)
+        ordinary = Dictionary(grouping: policies.filter { !$0.isOperator }, by: \.vhost.exact)
         byName = Dictionary(policies.filter { !$0.isOperator }.map { ($0.id, $0) }) { $1 }
         topPriority = ordinary.mapValues { $0.map(\.priority).max() ?? 0 }
         for policy in policies.sorted(by: { ($1.priority, $0.name) < ($0.priority, $1.name) }) {
@@ -78,11 +78,11 @@ struct PolicyBook {
         _ settings: [String: JSONValue], to id: ObjectID, among kind: String, whosePolicyIs old: String?
     ) -> Change {
         let name = "audit.\(kind == "queues" ? "queue" : "exchange").\(id.name)"
-        let top = topPriority[id.vhost] ?? 0
+        let top = topPriority[id.vhost.exact] ?? 0
         let policy = PolicyInfo(
             vhost: id.vhost, name: name, pattern: "^\(Self.escaped(id.name))$", appliesTo: kind,
             priority: top == .max ? top : top + 1, definition: definition(old, in: id.vhost).merging(settings) { $1 })
-        return .setPolicy(policy, replacing: old == name ? nil : old, seen: ordinary[id.vhost] ?? [])
+        return .setPolicy(policy, replacing: old === name ? nil : old, seen: ordinary[id.vhost.exact] ?? [])
     }
 
     private static func escaped(_ name: String) -> String {

@@ -65,17 +65,19 @@ final class Routing {
     /// The names of the first queues that a message with a key reaches, or with nil may reach. Nil if that cannot be
     /// known.
     func queues(from start: ObjectID, key: String?) -> [String]? {
-        var (found, waiting, seen): ([String], [String], Set<String>) = ([], [start.name], [start.name])
+        var (found, waiting, seen): ([String], [String], Set<ExactName>) = ([], [start.name], [start.name.exact])
         while let name = waiting.popLast() {
             if name.isEmpty {
                 guard let key else { return nil }
-                if queues.contains(QueueID(vhost: start.vhost, name: key)), !found.contains(key) { found.append(key) }
+                if queues.contains(QueueID(vhost: start.vhost, name: key)), !found.contains(name: key) {
+                    found.append(key)
+                }
                 continue
             }
             guard let exchange = exchanges[ObjectID(vhost: start.vhost, name: name)] else { continue }
             guard exchange.needsBindings else { return nil }
             let places = exchange.matches(key)
-            if places.isEmpty, let alternate = exchange.alternate, seen.insert(alternate).inserted {
+            if places.isEmpty, let alternate = exchange.alternate, seen.insert(alternate.exact).inserted {
                 waiting.append(alternate)
             }
             for place in places {
@@ -85,8 +87,8 @@ final class Routing {
                     guard exists(ObjectID(vhost: start.vhost, name: binding.destination)),
                         seen.count < Self.mostExchanges
                     else { return nil }
-                    if seen.insert(binding.destination).inserted { waiting.append(binding.destination) }
-                } else if !found.contains(binding.destination) {
+                    if seen.insert(binding.destination.exact).inserted { waiting.append(binding.destination) }
+                } else if !found.contains(name: binding.destination) {
                     found.append(binding.destination)
                     if found.count == Self.mostQueues { return found }
                 }

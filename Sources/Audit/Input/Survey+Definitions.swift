@@ -12,13 +12,13 @@ extension Survey {
         let unnamed = only ?? "/"
         readPolicies(definitions, unnamed: unnamed)
         let book = PolicyBook(policies)
-        let defaults = Dictionary((definitions.vhosts ?? []).map { ($0.name, $0.defaultQueueType) }) { $1 }
+        let defaults = Dictionary((definitions.vhosts ?? []).map { ($0.name.exact, $0.defaultQueueType) }) { $1 }
         queues = (definitions.queues ?? []).map { declared in
             var queue = QueueInfo(vhost: declared.vhost ?? unnamed, name: declared.name)
             (queue.durable, queue.autoDelete, queue.arguments) = (
                 declared.durable, declared.autoDelete, declared.arguments
             )
-            let usual = declared.durable && !declared.autoDelete ? defaults[queue.vhost] ?? nil : nil
+            let usual = declared.durable && !declared.autoDelete ? defaults[queue.vhost.exact] ?? nil : nil
             queue.type = declared.arguments["x-queue-type"]?.stringValue ?? declared.type ?? usual ?? "classic"
             queue.policy = book.matching(queue.id, queue.type, isOperator: false)?.name
             return queue
@@ -52,8 +52,8 @@ extension Survey {
             gaps.append("The policy \(policy.name) was left out: its pattern is wrong, or too complex for Warren.")
         }
         guard let only else { return }
-        queues.removeAll { $0.vhost != only }
-        exchanges.removeAll { $0.vhost != only }
+        queues.removeAll { $0.vhost !== only }
+        exchanges.removeAll { $0.vhost !== only }
     }
 
     private mutating func readPolicies(_ definitions: BrokerDefinitions, unnamed: String) {
@@ -82,7 +82,7 @@ extension Survey {
             "amq.match": "headers",
         ]
         let declared = Set(exchanges.map(\.id))
-        for vhost in Set(queues.map(\.vhost) + exchanges.map(\.vhost)) {
+        for vhost in (queues.map(\.vhost) + exchanges.map(\.vhost)).distinctNames {
             for (name, type) in types where !declared.contains(ObjectID(vhost: vhost, name: name)) {
                 var exchange = ExchangeInfo(vhost: vhost, name: name)
                 (exchange.type, exchange.durable) = (type, true)

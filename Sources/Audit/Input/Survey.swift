@@ -46,7 +46,7 @@ public struct Survey: Sendable {
             try await survey.readTraffic(
                 endpoint, vhost: vhost, holdsMessages: overview.queueTotals.messages?.value != 0)
         }
-        let vhosts = try await endpoint.vhosts().filter { (vhost ?? $0.name) == $0.name }
+        let vhosts = try await endpoint.vhosts().filter { (vhost ?? $0.name) === $0.name }
         let closed = vhosts.filter(\.isClosed)
         // An audit that has seen nothing must not say that all is well.
         guard closed.count < vhosts.count else {

@@ -7,7 +7,7 @@ extension Auditor {
         let used = Set(
             queues.compactMap { queue in queue.deadLetterExchange.map { ObjectID(vhost: queue.id.vhost, name: $0) } }
                 + routing.exchanges.compactMap { id, exchange in
-                    exchange.alternate.flatMap { $0 == id.name ? nil : ObjectID(vhost: id.vhost, name: $0) }
+                    exchange.alternate.flatMap { $0 === id.name ? nil : ObjectID(vhost: id.vhost, name: $0) }
                 })
         return routing.exchanges.values.filter { !$0.info.name.isEmpty }.flatMap { exchange in
             [alternate(of: exchange), used.contains(exchange.info.id) ? nil : unbound(exchange), transient(exchange)]
@@ -51,7 +51,7 @@ extension Auditor {
     private func alternate(of exchange: Routing.Exchange) -> Finding? {
         let info = exchange.info
         // A policy for all exchanges applies to the alternate exchange too, and to the broker's own.
-        guard let name = exchange.alternate, name != info.name,
+        guard let name = exchange.alternate, name !== info.name,
             !info.name.hasPrefix("amq.") || !exchange.bindings.isEmpty,
             exchange.type != "fanout" || exchange.bindings.isEmpty
         else { return nil }

@@ -1,4 +1,5 @@
 internal import AMQP
+internal import Management
 
 /// The whole metadata at one index of the log: the applied proposals of each node, and the changes that build the
 /// topology, each with its index, in an order in which they can be applied.
@@ -120,14 +121,14 @@ extension Node {
 
     /// Replaces the topology with that of a snapshot. Queues that are in both keep their messages.
     func install(_ snapshot: MetadataSnapshot) {
-        var keptHosts: Set<String> = []
-        var keptExchanges: [String: [Destination: ExchangeDefinition]] = [:]
+        var keptHosts: Set<ExactName> = []
+        var keptExchanges = NameTable<[Destination: ExchangeDefinition]>()
         var keptQueues: Set<UInt64> = []
-        var keptPolicies: [String: [Policy]] = [:]
-        var keptBindings: [String: [Destination: Set<Binding>]] = [:]
+        var keptPolicies = NameTable<[Policy]>()
+        var keptBindings = NameTable<[Destination: Set<Binding>]>()
         for (index, change) in snapshot.changes {
             switch change {
-            case .declareVirtualHost(let name): keptHosts.insert(name)
+            case .declareVirtualHost(let name): keptHosts.insert(name.exact)
             case .declareExchange(let host, let name, let settings):
                 keptExchanges[host, default: [:]][.exchange(name)] = settings
             case .declareQueue: keptQueues.insert(index)
@@ -140,7 +141,7 @@ extension Node {
         }
         clearSettings(missingIn: snapshot)
         for host in sortedVirtualHosts {
-            guard keptHosts.contains(host.name) else {
+            guard keptHosts.contains(host.name.exact) else {
                 _ = apply(.deleteVirtualHost(name: host.name), index: snapshot.index)
                 continue
             }

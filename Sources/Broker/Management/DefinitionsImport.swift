@@ -27,7 +27,7 @@ struct DefinitionsImport {
 
     /// The vhost that everything goes into; nil if each item names its own.
     private let target: String?
-    private var vhosts: [String: Contents] = [:]
+    private var vhosts = NameTable<Contents>()
 
     /// Throws `EndpointError.refused` for the first item that cannot be added, with a reason that names the item.
     init(

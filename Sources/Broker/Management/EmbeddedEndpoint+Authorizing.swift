@@ -100,7 +100,7 @@ extension Node {
         // An administrator sees every vhost anyway.
         if user.tags.contains(EndpointUser.Tag.administrator.rawValue) { return Account(user, vhosts: []) }
         let permitted = virtualHosts.values.filter { permission(of: name, in: $0) != nil }  // order-free: for a set
-        return Account(user, vhosts: Set(permitted.map(\.name)))
+        return Account(user, vhosts: Set(permitted.map(\.name.exact)))
     }
 }
 

@@ -145,7 +145,7 @@ extension EmbeddedEndpoint {
         guard lists.count > 1, let first = lists.first else { return lists.first ?? [] }
         return first.map { vhost in
             var vhost = vhost
-            for other in lists.dropFirst().joined() where other.name == vhost.name {
+            for other in lists.dropFirst().joined() where other.name === vhost.name {
                 vhost.messages = sum(vhost.messages, other.messages)
                 vhost.messagesReady = sum(vhost.messagesReady, other.messagesReady)
                 vhost.messagesUnacknowledged = sum(vhost.messagesUnacknowledged, other.messagesUnacknowledged)

@@ -25,10 +25,10 @@ extension EmbeddedEndpoint {
         definitions.policies = policies.map(BrokerDefinitions.Policy.init)
         let declared = try await declared(vhost: vhost)
         func named(_ own: String) -> String? { vhost == nil ? own : nil }
-        var exclusive: [String: NameTable<Bool>] = [:]
+        var exclusive: Set<QueueID> = []
         definitions.queues = declared.queues.compactMap { queue in
             guard queue.exclusive != true else {
-                exclusive[queue.vhost, default: NameTable()][queue.name] = true
+                exclusive.insert(queue.id)
                 return nil
             }
             return BrokerDefinitions.Declaration(
@@ -50,7 +50,9 @@ extension EmbeddedEndpoint {
             }
         }
         definitions.bindings =
-            bindings.filter { $0.destinationType == .exchange || exclusive[$0.vhost]?[$0.destination] == nil }
+            bindings.filter {
+                $0.destinationType == .exchange || !exclusive.contains(QueueID(vhost: $0.vhost, name: $0.destination))
+            }
             .map { BrokerDefinitions.Binding($0, vhost: named($0.vhost)) }
         return definitions
     }
@@ -79,7 +81,7 @@ extension EmbeddedEndpoint {
         var exchanges = ListRequest(vhost: vhost)
         (queues.pageSize, exchanges.pageSize) = (.max, .max)
         return (
-            try await self.queues(queues).items.sorted { ($0.vhost, $0.name) < ($1.vhost, $1.name) },
+            try await self.queues(queues).items.sorted { $0.id < $1.id },
             try await self.exchanges(exchanges).items
         )
     }

@@ -89,7 +89,7 @@ extension EmbeddedEndpoint {
                 { queue in
                     // A classic queue's home knows all its consumers. Of a quorum queue each node knows only its own
                     // clients'.
-                    guard vhost == nil || queue.virtualHost.name == vhost,
+                    guard vhost == nil || queue.virtualHost.name === vhost,
                         queue.relayed == nil
                     else { return }
                     infos += queue.subscribed.map(node.info(of:))
@@ -101,7 +101,7 @@ extension EmbeddedEndpoint {
     /// The vhosts, by name.
     public func vhosts() async throws(EndpointError) -> [VhostInfo] {
         let lists: [[VhostInfo]] = try await askAll { node, reply in
-            var sums: [String: QueueSums] = [:]
+            var sums = NameTable<QueueSums>()
             node.visitQueues(
                 { sums[$0.virtualHost.name, default: QueueSums()].add($0) },
                 finished: {
@@ -140,7 +140,7 @@ extension Node {
         case .fromExchange(let id):
             guard let host = virtualHosts[id.vhost], let exchange = host.exchanges[id.name] else { return nil }
             if id.name.isEmpty {
-                return host.queuesByName.keys.sorted().map {
+                return host.queuesByName.sortedNames.map {
                     BindingInfo(vhost: id.vhost, source: "", destination: $0, routingKey: $0)
                 }
             }

@@ -9,7 +9,7 @@ extension EmbeddedEndpoint {
             if let vhost, node.virtualHosts[vhost] == nil { return reply(.some(nil)) }
             reply(
                 .some(
-                    node.sortedVirtualHosts.filter { vhost == nil || $0.name == vhost }.flatMap { host in
+                    node.sortedVirtualHosts.filter { vhost == nil || $0.name === vhost }.flatMap { host in
                         host.policies.sorted.map { PolicyInfo($0, in: host.name) }
                     }))
         }
@@ -26,7 +26,7 @@ extension EmbeddedEndpoint {
     /// Clears a policy. Throws `EndpointError.notFound` where there is none of that name.
     public func clearPolicy(vhost: String, name: String) async throws(EndpointError) {
         let resource = Self.title(policy: name, vhost)
-        guard try await policies(vhost: vhost).contains(where: { $0.name == name }) else { throw .notFound(resource) }
+        guard try await policies(vhost: vhost).contains(where: { $0.name === name }) else { throw .notFound(resource) }
         try await change(.clearPolicy(virtualHost: vhost, name: name), about: resource)
     }
 

@@ -43,16 +43,16 @@ extension EmbeddedEndpoint: Configuring {
     /// The settings as they are stored. Throws if one is invalid, or needs a vhost or a user that neither exists nor
     /// comes before it.
     static func checked(_ settings: [Setting], _ copy: SettingsCopy) throws(EndpointError) -> [Setting] {
-        var newVhosts: Set<String> = []
-        var newUsers = NameTable<Bool>()
+        var newVhosts: Set<ExactName> = []
+        var newUsers: Set<ExactName> = []
         return try settings.map { setting throws(EndpointError) in
             let id = setting.id
-            if id.kind == .vhost { newVhosts.insert(id.vhost) }
-            if id.kind == .user { newUsers[id.name] = true }
-            if id.kind.isOfVhost, !copy.has(vhost: id.vhost), !newVhosts.contains(id.vhost) {
+            if id.kind == .vhost { newVhosts.insert(id.vhost.exact) }
+            if id.kind == .user { newUsers.insert(id.name.exact) }
+            if id.kind.isOfVhost, !copy.has(vhost: id.vhost), !newVhosts.contains(id.vhost.exact) {
                 throw .notFound("vhost '\(id.vhost)'")
             }
-            if id.kind.belongsToUser, !copy.has(user: id.name), newUsers[id.name] == nil {
+            if id.kind.belongsToUser, !copy.has(user: id.name), !newUsers.contains(id.name.exact) {
                 throw .notFound("user '\(id.name)'")
             }
             return try setting.checked()

@@ -5,7 +5,7 @@ internal import Management
 struct SettingsCopy: Sendable {
     let users: Users
     private let global: SettingTable
-    private let hosts: [String: SettingTable]
+    private let hosts: NameTable<SettingTable>
 
     init(of node: Node) {
         users = node.configuration.users
@@ -18,7 +18,7 @@ struct SettingsCopy: Sendable {
 
     /// The settings as they count: with the users of the configuration, and without those of users that are gone.
     func list(_ kinds: [Setting.Kind], vhost: String? = nil, name: String? = nil) -> [Setting] {
-        let fixed = users.fixed.map(\.name).filter { name == nil || $0 == name }
+        let fixed = users.fixed.map(\.name).filter { name == nil || $0 === name }
         func stored(_ kind: Setting.Kind, in table: SettingTable) -> [Setting] {
             table.list(kind, name: name).filter { !$0.id.kind.belongsToUser || has(user: $0.id.name) }
         }
@@ -27,7 +27,7 @@ struct SettingsCopy: Sendable {
             let others = stored(kind, in: global).filter { users.user(named: $0.id.name) == nil }
             return (fixed.compactMap(users.user(named:)).map(Setting.user) + others).sorted { $0.id.name < $1.id.name }
         }
-        let ofHosts = (vhost.map { [$0] } ?? hosts.keys.sorted()).flatMap { vhost -> [Setting] in
+        let ofHosts = (vhost.map { [$0] } ?? hosts.sortedNames).flatMap { vhost -> [Setting] in
             guard let table = hosts[vhost] else { return [] }
             return kinds.filter(\.isOfVhost).flatMap { kind -> [Setting] in
                 switch kind {

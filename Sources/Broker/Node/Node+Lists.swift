@@ -6,7 +6,7 @@ extension Node {
     }
 
     /// Virtual hosts in the order of their names.
-    var sortedVirtualHosts: [VirtualHost] { virtualHosts.values.sorted { $0.name < $1.name } }
+    var sortedVirtualHosts: [VirtualHost] { virtualHosts.sortedValues }
 
     /// Connections of clients of this node, from the oldest to the youngest.
     var clientConnections: [Connection] { sortedConnections.filter { !$0.isRelay } }

@@ -39,7 +39,7 @@ public final class Node {
     public var onStorageFailure: ((StorageError) -> Void)?
 
     // Topology. `topologyIndex` counts changes; the index of its declaration is a queue's identity.
-    var virtualHosts: [String: VirtualHost] = [:]
+    var virtualHosts = NameTable<VirtualHost>()
     var topologyIndex: UInt64 = 0
     /// Raised whenever a route may have changed: a cached route is valid for one version.
     @exclusivity(unchecked) var topologyVersion: UInt64 = 1

@@ -64,7 +64,9 @@ struct ClientCounts {
     mutating func takeChanged() -> [(key: Key, count: Int)] {
         guard !changed.isEmpty else { return [] }
         defer { changed = [] }
-        return changed.sorted { ($0.kind.rawValue, $0.name) < ($1.kind.rawValue, $1.name) }.map { ($0, own[$0] ?? 0) }
+        return changed.sorted { ($0.kind.rawValue, $0.name.exact) < ($1.kind.rawValue, $1.name.exact) }.map {
+            ($0, own[$0] ?? 0)
+        }
     }
 }
 

@@ -102,7 +102,7 @@ extension Node {
     /// Clears the settings that a snapshot does not have. Guest and its permissions stay, unless the snapshot clears
     /// them: snapshots from before there were permissions do not name them.
     func clearSettings(missingIn snapshot: MetadataSnapshot) {
-        var kept: [String: SettingTable] = [:]
+        var kept = NameTable<SettingTable>()
         for case (_, .setSetting(let setting)) in snapshot.changes {
             kept[setting.id.vhost, default: SettingTable()].set(setting)
         }

@@ -15,8 +15,8 @@ struct SettingTable: Sendable {
     /// The settings of a kind, with one name or with any, by name and detail.
     func list(_ kind: Setting.Kind, name: String? = nil) -> [Setting] {
         guard let table = kinds[kind] else { return [] }
-        return (name.map { [$0] } ?? table.keys.sorted()).flatMap { name in
-            table[name].map { details in details.keys.sorted().compactMap { details[$0] } } ?? []
+        return (name.map { [$0] } ?? table.sortedNames).flatMap { name in
+            table[name]?.sortedValues ?? []
         }
     }
 

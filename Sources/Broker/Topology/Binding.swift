@@ -1,4 +1,5 @@
 internal import AMQP
+internal import Management
 
 /// The queue or exchange that a binding leads to.
 enum Destination: Hashable, Comparable {
@@ -13,14 +14,14 @@ enum Destination: Hashable, Comparable {
 
     private var isQueue: Bool { if case .queue = self { true } else { false } }
 
-    /// Names are compared by their bytes; see `NameTable`.
+    /// Names are compared by their bytes; see `ExactName`.
     static func == (left: Destination, right: Destination) -> Bool {
-        left.isQueue == right.isQueue && left.name.utf8.elementsEqual(right.name.utf8)
+        left.isQueue == right.isQueue && left.name === right.name
     }
 
     func hash(into hasher: inout Hasher) {
         hasher.combine(isQueue)
-        hasher.combine(name: name)
+        hasher.combine(name.exact)
     }
 }
 

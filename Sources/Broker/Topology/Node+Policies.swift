@@ -1,3 +1,5 @@
+internal import Management
+
 /// Applies policies to queues and exchanges. An object's policy follows from the metadata alone, so that all nodes
 /// agree on it. It is looked up when policies or objects change, never for a message.
 extension Node {
@@ -44,9 +46,10 @@ extension Node {
 
     /// Replaces a vhost's policies by those of a snapshot.
     func replacePolicies(_ policies: [Policy], in host: VirtualHost) {
-        let names = Set(policies.map(\.name))
+        let names = Set(policies.map(\.name.exact))
         var changes = 0
-        for policy in host.policies.sorted where !names.contains(policy.name) && host.policies.clear(policy.name) {
+        for policy in host.policies.sorted where !names.contains(policy.name.exact) && host.policies.clear(policy.name)
+        {
             changes += 1
         }
         for policy in policies where host.policies.set(policy) { changes += 1 }

@@ -55,7 +55,7 @@ extension Node {
             connection.fail(ProtocolException(.connectionForced, "vhost '\(host.name)' is deleted"))
             noteDirty(connection)
         }
-        var names = host.queuesByName.keys.sorted()
+        var names = host.queuesByName.sortedNames
         later(
             .control { node in
                 for _ in 0..<Limits.listedPerSlice {

@@ -13,9 +13,9 @@ struct Policy: Hashable, Sendable {
     }
 
     /// Unique in its vhost.
-    var name: String
+    @ExactName var name: String
     /// The pattern that names must match, in PCRE syntax. It is checked when the policy is set.
-    var pattern: String
+    @ExactName var pattern: String
     var appliesTo = Target.all
     /// Of several policies that match, only the one of the highest priority counts.
     var priority: Int64 = 0
@@ -108,7 +108,7 @@ struct Policies {
     /// The operator policies, likewise.
     private var operatorEntries: [Entry] = []
 
-    subscript(name: String) -> Policy? { sorted.first { $0.name == name } }
+    subscript(name: String) -> Policy? { sorted.first { $0.name === name } }
 
     /// Sets a policy, in place of one of the same name; returns whether that changes anything.
     mutating func set(_ policy: Policy) -> Bool {
@@ -126,16 +126,16 @@ struct Policies {
 
     /// Removes a policy; returns whether there was one.
     mutating func clear(_ name: String) -> Bool {
-        guard let place = sorted.firstIndex(where: { $0.name == name }) else { return false }
+        guard let place = sorted.firstIndex(where: { $0.name === name }) else { return false }
         sorted.remove(at: place)
-        entries.removeAll { $0.policy.name == name }
+        entries.removeAll { $0.policy.name === name }
         version += 1
         return true
     }
 
     /// Sets an operator policy, or removes it for nil; returns whether that changes anything.
     mutating func setOperator(_ policy: Policy?, named name: String) -> Bool {
-        func isNamed(_ entry: Entry) -> Bool { entry.policy.name.utf8.elementsEqual(name.utf8) }
+        func isNamed(_ entry: Entry) -> Bool { entry.policy.name === name }
         guard operatorEntries.first(where: isNamed)?.policy != policy else { return false }
         operatorEntries.removeAll(where: isNamed)
         if let entry = policy.flatMap(Entry.init) { operatorEntries.append(entry) }

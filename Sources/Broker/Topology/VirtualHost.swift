@@ -164,5 +164,5 @@ final class VirtualHost {
     }
 
     /// Exchanges in the order of their names.
-    var sortedExchanges: [Exchange] { exchanges.values.sorted { $0.name < $1.name } }
+    var sortedExchanges: [Exchange] { exchanges.sortedValues }
 }

@@ -59,13 +59,13 @@ extension ConsoleState {
     var vhosts: [String] {
         let listed = monitor.queues.value?.items.map(\.vhost) ?? []
         let all = monitor.vhosts.value?.map(\.name) ?? listed
-        return Set(all + [pageRequest.vhost].compactMap { $0 }).sorted()
+        return (all + [pageRequest.vhost].compactMap { $0 }).distinctNames
     }
 
     /// Lists the objects of a vhost, or of all vhosts. The old vhost's rows disappear and its open object is closed at
     /// once, so that no action can hit the old vhost under the name of the new one.
     mutating func pick(vhost: String?) -> [Effect] {
-        guard vhost != pageRequest.vhost else { return [] }
+        guard vhost !== pageRequest.vhost else { return [] }
         _ = leavePast()
         pageRequest.vhost = vhost
         pageRequest.page = 1

@@ -13,7 +13,7 @@ extension ConsoleState {
         if past.shownTime == nil {
             monitor = state
             // This state was requested before the vhost was changed: its lists belong to the old one.
-            if state.wantedQueues.vhost != pageRequest.vhost { monitor.forgetLists() }
+            if state.wantedQueues.vhost !== pageRequest.vhost { monitor.forgetLists() }
         }
         if state.endpoint != endpoint { cancelDialog(of: endpoint, for: state.endpoint) }
         updateRows()

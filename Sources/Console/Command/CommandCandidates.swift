@@ -28,7 +28,7 @@ struct CommandCandidates: Hashable, Sendable {
         case .theme: themes
         case .seconds: ["1", "2", "5", "10", "30"]
         case .onOff: ["off", "on"]
-        case .object(let panels): Set(panels.flatMap { objects[$0] ?? [] }).sorted()
+        case .object(let panels): panels.flatMap { objects[$0] ?? [] }.distinctNames
         case .endpoint, .fault, nil: []
         }
     }

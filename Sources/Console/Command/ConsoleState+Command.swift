@@ -49,7 +49,7 @@ extension ConsoleState {
         case .action(let action): return run(action)
         case .on(let action, let name): return run(action, on: name)
         case .vhost(let name):
-            if let known = monitor.vhosts.value, !known.contains(where: { $0.name == name }) {
+            if let known = monitor.vhosts.value, !known.contains(where: { $0.name === name }) {
                 let key = keyName(of: .pickVhost)
                 receipt = Receipt(
                     outcome: .failed, text: "Unknown vhost '\(name)', or hidden from this user. \(key) lists all.")

@@ -147,7 +147,7 @@ extension Form {
         func completions(_ fields: [Field], _ monitor: MonitorState) -> [String] {
             guard let names, case .text(let field) = value, field.cursor == field.text.count else { return [] }
             let beginning = typed.beginning
-            let found = Set(names.candidates(beginning, fields, monitor)).filter {
+            let found = names.candidates(beginning, fields, monitor).distinctNames.filter {
                 !$0.isEmpty && (beginning.isEmpty || $0.contains(beginning)) && Self.holds($0)
             }.sorted { (beginning.isEmpty ? 0 : $0.count, $0) < (beginning.isEmpty ? 0 : $1.count, $1) }
             return found.filter { $0.hasPrefix(beginning) } + found.filter { !$0.hasPrefix(beginning) }
@@ -202,7 +202,7 @@ extension Form {
 
         private static func names(_ objects: [ObjectID]?, in vhost: String?, _ fields: [Field]) -> [String] {
             let vhost = vhost ?? fields.first { $0.label == "vhost" }?.text
-            return (objects ?? []).filter { $0.vhost == vhost }.map(\.name)
+            return (objects ?? []).filter { $0.vhost === vhost }.map(\.name)
         }
     }
 }

@@ -53,7 +53,7 @@ extension Configuring {
     }
 
     private func settingIDs(component: String, _ id: ObjectID) async throws(EndpointError) -> [Setting.ID] {
-        try await runtimeParameters(vhost: id.vhost).first { $0.component == component && $0.name == id.name }?
+        try await runtimeParameters(vhost: id.vhost).first { $0.component == component && $0.name === id.name }?
             .settings(in: id.vhost).map(\.id) ?? []
     }
 }
@@ -74,10 +74,10 @@ public struct Account: Hashable, Sendable {
     /// The user, with the hash of the password.
     public let user: UserInfo
     private let tags: EndpointUser
-    private let permitted: Set<String>
+    private let permitted: Set<ExactName>
 
     /// A user who has permissions in these vhosts.
-    public init(_ user: UserInfo, vhosts: Set<String>) {
+    public init(_ user: UserInfo, vhosts: Set<ExactName>) {
         self.user = user
         tags = EndpointUser(name: user.name, tags: Set(user.tags.compactMap(EndpointUser.Tag.init)))
         permitted = vhosts
@@ -87,13 +87,13 @@ public struct Account: Hashable, Sendable {
     public func has(_ tag: EndpointUser.Tag) -> Bool { tags.has(tag) }
 
     /// Whether the user has this name, byte for byte.
-    public func isNamed(_ name: String?) -> Bool { name?.utf8.elementsEqual(user.name.utf8) ?? false }
+    public func isNamed(_ name: String?) -> Bool { name === user.name }
 
     /// Whether the user sees that a vhost exists, and its limits.
-    public func sees(vhost: String) -> Bool { has(.monitoring) || permitted.contains(vhost) }
+    public func sees(vhost: String) -> Bool { has(.monitoring) || permitted.contains(vhost.exact) }
 
     /// Whether the user sees the queues, exchanges, bindings and policies of a vhost.
-    public func sees(contentsOf vhost: String) -> Bool { has(.administrator) || permitted.contains(vhost) }
+    public func sees(contentsOf vhost: String) -> Bool { has(.administrator) || permitted.contains(vhost.exact) }
 
     /// Whether the user sees the connections, channels and consumers of a user.
     public func sees(clientsOf name: String?) -> Bool { has(.monitoring) || isNamed(name) }

@@ -7,12 +7,15 @@ public struct TailPlan: Hashable, Sendable {
     /// One binding from the exchange to the temporary queue.
     public struct Binding: Hashable, Sendable {
         /// Its routing key or pattern.
-        public var key: String
+        @ExactName public var key: String
         /// Its arguments; only those of a headers exchange have any.
         public var arguments: [String: JSONValue]
 
         /// A binding.
-        public init(key: String, arguments: [String: JSONValue] = [:]) { (self.key, self.arguments) = (key, arguments) }
+        public init(key: String, arguments: [String: JSONValue] = [:]) {
+            self.key = key
+            self.arguments = arguments
+        }
     }
 
     /// The bindings to make.
@@ -38,7 +41,7 @@ public struct TailPlan: Hashable, Sendable {
         var exchange = try await find(order.exchange, at: endpoint)
         if order.takesUnroutable {
             let policies = exchange.policy == nil ? [] : try await endpoint.policies(vhost: exchange.vhost)
-            let settings = policies.first { $0.name == exchange.policy }?.definition ?? [:]
+            let settings = policies.first { $0.name === exchange.policy }?.definition ?? [:]
             if exchange.alternateExchange == nil {
                 exchange.arguments["alternate-exchange"] = settings["alternate-exchange"]
             }
@@ -99,9 +102,9 @@ public struct TailPlan: Hashable, Sendable {
         of originals: [BindingInfo], type: String, key: String
     ) throws(EndpointError) -> Set<Binding> {
         if type == "headers" { return Set(originals.map { Binding(key: "", arguments: $0.arguments) }) }
-        let keys = Set(originals.map { type == "fanout" ? "" : $0.routingKey })
+        let keys = originals.map { type == "fanout" ? "" : $0.routingKey }.distinctNames
         if key.isEmpty { return Set(keys.map { Binding(key: $0) }) }
-        if type == "direct" { return keys.contains(key) ? [Binding(key: key)] : [] }
+        if type == "direct" { return keys.contains(name: key) ? [Binding(key: key)] : [] }
         var copies: Set<Binding> = []
         for bound in keys {
             guard let shared = TopicOverlap.patterns(bound, key) else {

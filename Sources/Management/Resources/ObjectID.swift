@@ -11,9 +11,21 @@ public struct ObjectID: Hashable, Sendable, Codable, Comparable {
         self.name = name
     }
 
+    /// Whether both names have the same bytes; see ``ExactName``.
+    public static func == (left: ObjectID, right: ObjectID) -> Bool {
+        left.name.exact == right.name.exact && left.vhost.exact == right.vhost.exact
+    }
+
+    /// Hashes the bytes of both names.
+    public func hash(into hasher: inout Hasher) {
+        hasher.combine(vhost.exact)
+        hasher.combine(name.exact)
+    }
+
     /// By vhost, then by name.
     public static func < (left: ObjectID, right: ObjectID) -> Bool {
-        (left.vhost, left.name) < (right.vhost, right.name)
+        left.vhost.exact == right.vhost.exact
+            ? left.name.exact < right.name.exact : left.vhost.exact < right.vhost.exact
     }
 }
 

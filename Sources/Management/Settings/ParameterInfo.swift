@@ -101,9 +101,9 @@ public struct LimitInfo: Hashable, Sendable {
 extension [LimitInfo] {
     /// The limits of each owner by name; the owners are sorted.
     public var byOwner: [(owner: String, limits: [String: Int])] {
-        var owners: [String: [String: Int]] = [:]
-        for limit in self { owners[limit.owner, default: [:]][limit.name] = limit.value }
-        return owners.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
+        var owners: [ExactName: [String: Int]] = [:]
+        for limit in self { owners[limit.owner.exact, default: [:]][limit.name] = limit.value }
+        return owners.sorted { $0.key < $1.key }.map { ($0.key.wrappedValue, $0.value) }
     }
 }
 

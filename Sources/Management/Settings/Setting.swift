@@ -35,9 +35,9 @@ public enum Setting: Hashable, Sendable {
         /// The kind of the setting.
         public var kind: Kind
         /// Empty for a setting of the whole broker.
-        public var vhost: String
+        @ExactName public var vhost: String
         /// The user, the parameter or the policy; empty for other settings of a vhost.
-        public var name: String
+        @ExactName public var name: String
         /// The name of a limit, or the exchange of a topic permission. Nil stands for all of them.
         public var detail: String?
 
@@ -88,10 +88,10 @@ public enum Setting: Hashable, Sendable {
 extension [Setting] {
     /// The users, each with those of its limits that are in the list.
     public var users: [UserInfo] {
-        let limits = [String: [String: Int]](userLimits.byOwner.map { ($0.owner, $0.limits) }) { first, _ in first }
+        let limits = Dictionary(userLimits.byOwner.map { ($0.owner.exact, $0.limits) }) { first, _ in first }
         return compactMap { setting in
             guard case .user(var user) = setting else { return nil }
-            user.limits = limits[user.name] ?? [:]
+            user.limits = limits[user.name.exact] ?? [:]
             return user
         }
     }

@@ -25,7 +25,7 @@ struct MetricsReader {
     private(set) var problem: String?
 
     /// Queues of other vhosts are skipped: Prometheus has no login, and reports all.
-    private let vhosts: Set<String>
+    private let vhosts: Set<ExactName>
     private let hasEscapes: Bool
     private var entries: [QueueCensus.Entry] = []
     private var places: [QueueID: Int] = [:]
@@ -38,7 +38,7 @@ struct MetricsReader {
     private var hasQueues = false
 
     /// `hasEscapes` is false for RabbitMQ 3.10, which writes names as they are, as LavinMQ 2.9 does.
-    init(vhosts: Set<String>, hasEscapes: Bool = true) {
+    init(vhosts: Set<ExactName>, hasEscapes: Bool = true) {
         self.vhosts = vhosts
         self.hasEscapes = hasEscapes
     }
@@ -120,11 +120,11 @@ struct MetricsReader {
     private mutating func place(_ vhost: Value, _ queue: Value) -> Int? {
         if !vhost.equals(lastVhost.name) {
             let name = vhost.text
-            lastVhost = (name, vhosts.contains(name))
+            lastVhost = (name, vhosts.contains(name.exact))
         }
         guard lastVhost.isAllowed else { return nil }
         if expected >= entries.count || !queue.equals(entries[expected].id.name)
-            || entries[expected].id.vhost != lastVhost.name
+            || entries[expected].id.vhost !== lastVhost.name
         {
             let id = QueueID(vhost: lastVhost.name, name: queue.text)
             if let known = places[id] {
@@ -171,7 +171,7 @@ private struct Value {
     }
 
     func equals(_ other: String) -> Bool {
-        if hasEscapes { return text == other }
+        if hasEscapes { return text === other }
         var other = other
         return other.withUTF8 { $0.count == bytes.count && bytes.begins(with: UnsafeRawBufferPointer($0)) }
     }

@@ -53,7 +53,8 @@ final class MetricsScraper: Sendable {
 
     /// The queues of some vhosts on all nodes of the overview's cluster. `vhost` only spares the broker the others.
     /// Throws if no node answers.
-    func census(_ overview: Overview, vhosts: Set<String>, only vhost: String?) async throws(Failure) -> QueueCensus {
+    func census(_ overview: Overview, vhosts: Set<ExactName>, only vhost: String?) async throws(Failure) -> QueueCensus
+    {
         let targets = addresses.targets(overview, from: management)
         close(except: targets)
         guard !targets.isEmpty else {

@@ -13,7 +13,8 @@ extension ManagementAPI {
     /// The same for the families and the virtual hosts that the query names; each may be named several times.
     func detailedMetrics(_ request: APIRequest) async throws -> APIReply {
         let (families, vhosts) = (request.values(of: "family"), request.values(of: "vhost"))
-        var text = try await self.text(of: Scrape(families: families, vhosts: vhosts.isEmpty ? nil : Set(vhosts)))
+        var text = try await self.text(
+            of: Scrape(families: families, vhosts: vhosts.isEmpty ? nil : Set(vhosts.map(\.exact))))
         try await unrestricted.addClusterMetrics(families, to: &text)
         return text.reply
     }
@@ -54,7 +55,7 @@ private struct Scrape {
     /// Nil for all families, and for the metrics that are in none.
     var families: [String]?
     /// The virtual hosts of the queues; nil for all.
-    var vhosts: Set<String>?
+    var vhosts: Set<ExactName>?
 
     private typealias All = MetricFamilies
 
@@ -84,10 +85,10 @@ private struct Scrape {
             }
         }
         text.add(chosen(All.ofNode), of: [figures], prefix: prefix) { _ in [:] }
-        let queues = figures.queues.filter { vhosts?.contains($0.id.vhost) ?? true }
+        let queues = figures.queues.filter { vhosts?.contains($0.id.vhost.exact) ?? true }
         add(All.ofQueues, queues) { ["vhost": $0.id.vhost, "queue": $0.id.name] }
         add(All.ofPublishing, queues) { ["queue_vhost": $0.id.vhost, "queue": $0.id.name] }
-        add(All.ofReplicas, figures.replicas.filter { vhosts?.contains($0.queue.vhost) ?? true }) {
+        add(All.ofReplicas, figures.replicas.filter { vhosts?.contains($0.queue.vhost.exact) ?? true }) {
             ["vhost": $0.queue.vhost, "queue": $0.queue.name]
         }
         // RabbitMQ's label for a connection is "channel" too.

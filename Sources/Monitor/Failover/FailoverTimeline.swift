@@ -191,7 +191,7 @@ extension FailoverRecording {
     /// The periods in which a queue had no leader.
     func leaderlessSpans(of queue: Queue) -> [Leaderless] {
         var spans: [Leaderless] = []
-        for event in events where event.queue == queue.id.name && event.vhost.map({ $0 == queue.id.vhost }) ?? true {
+        for event in events where event.queue === queue.id.name && event.vhost.map({ $0 === queue.id.vhost }) ?? true {
             switch event.kind {
             case .leaderLost, .unavailable:
                 if spans.last.map({ $0.found != nil }) ?? true { spans.append(Leaderless(lost: event)) }

@@ -167,7 +167,7 @@ struct LeadershipLog: Sendable {
     /// Gives the canary queue the confirms that its probe has measured.
     private func add(_ probe: ProbeState, to answer: inout ClusterTimeline) {
         let isCanary = { (queue: ClusterTimeline.Queue) in
-            queue.name == probe.queue.name && queue.vhost == probe.queue.vhost
+            queue.name === probe.queue.name && queue.vhost === probe.queue.vhost
         }
         if !answer.queues.contains(where: isCanary) {
             answer.queues.insert(.init(vhost: probe.queue.vhost, name: probe.queue.name, type: "quorum"), at: 0)

@@ -100,7 +100,7 @@ struct LaneHistory {
     ) -> [(from: Double, leader: String?)] {
         var changes: [(from: Double, leader: String?)] = []
         for event in recording.events
-        where event.queue == queue.id.name && event.vhost.map({ $0 == queue.id.vhost }) ?? true {
+        where event.queue === queue.id.name && event.vhost.map({ $0 === queue.id.vhost }) ?? true {
             switch event.kind {
             case .leaderElected, .promoted, .available: changes.append((event.at, event.node))
             case .leaderLost, .unavailable: changes.append((event.at, nil))

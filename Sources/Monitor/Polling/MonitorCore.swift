@@ -84,7 +84,7 @@ struct MonitorCore: Sendable {
         case .rest(let resting): return poller.rest(resting, at: now)
         case .setInterval(let interval): return poller.setInterval(interval, at: now)
         case .list(let request):
-            if request.vhost != poller.page.vhost {
+            if request.vhost !== poller.page.vhost {
                 state.forgetLists()
                 counting = Counting(isAllowed: counting.isAllowed)
             }

@@ -128,8 +128,8 @@ public struct Poller: Sendable {
 
     /// Sets the wanted page of queues. A change is requested at once.
     public mutating func list(_ page: QueuePageRequest, at now: Duration) -> [Action] {
-        guard page != self.page else { return [] }
-        if page.vhost != self.page.vhost {
+        guard page != self.page || page.vhost !== self.page.vhost else { return [] }
+        if page.vhost !== self.page.vhost {
             for kind in kinds where kind.isVhostList { self[kind] = Slot(inFlight: self[kind].inFlight) }
         }
         self.page = page

@@ -95,7 +95,7 @@ struct DurabilityTests {
         let error = #expect(throws: StorageError.self) { try disk.afterCrash().start() }
         #expect(error?.description.hasPrefix("1 of the journal's declarations cannot be read") == true)
         let (again, found) = try disk.afterCrash().start(salvages: true)
-        #expect(again.virtualHosts["/"]?.queuesByName.keys.sorted() == ["kept"] && found.unreadable == 1)
+        #expect(again.virtualHosts["/"]?.queuesByName.sortedNames == ["kept"] && found.unreadable == 1)
     }
 
     @Test("a declaration is answered once it survives")

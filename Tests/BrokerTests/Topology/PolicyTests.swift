@@ -98,11 +98,11 @@ struct PolicyTests {
         client.tick(at: start + 6_000_000_000)
         #expect(try queue("q").limits.expires == 5_000)
         client.tick(at: start + 7_000_000_000)
-        #expect(node.virtualHosts["/"]?.queuesByName.keys.sorted() == ["kept", "own"])
+        #expect(node.virtualHosts["/"]?.queuesByName.sortedNames == ["kept", "own"])
         client.tick(at: start + 61_000_000_000)
-        #expect(node.virtualHosts["/"]?.queuesByName.keys.sorted() == ["kept", "own"])
+        #expect(node.virtualHosts["/"]?.queuesByName.sortedNames == ["kept", "own"])
         client.tick(at: start + 62_000_000_000)
-        #expect(node.virtualHosts["/"]?.queuesByName.keys.sorted() == ["kept"])
+        #expect(node.virtualHosts["/"]?.queuesByName.sortedNames == ["kept"])
     }
 
     @Test("an exchange's policy names its alternate exchange, and an argument goes before it")

@@ -1,8 +1,10 @@
 """Names of queues and exchanges that a broker changes or keeps for itself."""
 
+from urllib.parse import quote
+
 from pika import spec
 
-from bench import behaviour, drain, refusal
+from bench import behaviour, behaviour_in_own_vhost, drain, refusal
 
 
 def broken(name):
@@ -72,3 +74,55 @@ def line_feeds_hide_nothing(bench):
 def default_exchange_passively(bench):
     """the default exchange cannot be declared passively either"""
     return refusal(lambda: bench.channel().exchange_declare("", passive=True))
+
+
+# "café" with one character for the "é", and with two.
+TWINS = ["caf\u00e9", "cafe\u0301"]
+
+
+def spellings(listed, field="name"):
+    return sorted(ascii(each[field]) for each in listed[1] if "caf" in each[field])
+
+
+@behaviour_in_own_vhost
+def twin_objects(bench):
+    """queues, exchanges and policies whose names differ only in their bytes are read and deleted one by one"""
+    vhost, found = bench.parameters.virtual_host, []
+    for kind, bodies in [
+        ("queues", [{"durable": True}, {"durable": False}]), ("exchanges", [{"type": "direct"}, {"type": "topic"}]),
+        ("policies", [{"pattern": pattern, "definition": {"max-length": 1}} for pattern in ("one", "other")]),
+    ]:
+        paths = [f"/api/{kind}/{vhost}/{quote(name)}" for name in TWINS]
+        found.append([bench.api("PUT", path, body)[0] for path, body in zip(paths, bodies)])
+        found.append([bench.api("GET", path)[1][next(iter(bodies[0]))] for path in paths])
+        found.append([bench.api("DELETE", paths[1])[0] for _ in range(2)])
+        found.append(spellings(bench.api("GET", f"/api/{kind}/{vhost}")))
+    return found
+
+
+@behaviour
+def twin_vhosts_and_users(bench):
+    """a permission for one user in one virtual host is none for others whose names differ only in their bytes"""
+    names = [quote(f"{bench.prefix}.{name}") for name in TWINS]
+    users = [bench.user(quote(name)) for name in TWINS]
+    try:
+        found = [bench.api("PUT", f"/api/vhosts/{name}")[0] for name in names]
+        found += [bench.api("PUT", f"/api/users/{user}", {"password": "p", "tags": "management"})[0] for user in users]
+        bench.api("PUT", f"/api/permissions/{names[0]}/{users[0]}", {"configure": ".*", "write": ".*", "read": ".*"})
+        found += [bench.api("GET", f"/api/permissions/{name}/{user}")[0] for name in names for user in users]
+        found += [spellings(bench.api("GET", "/api/vhosts", login=f"{bench.prefix}.{name}:p")) for name in TWINS]
+        found.append(spellings(bench.api("GET", "/api/users/without-permissions")))
+        bench.api("DELETE", f"/api/vhosts/{names[1]}")
+        return found + [bench.api("GET", f"/api/vhosts/{name}")[0] for name in names]
+    finally:
+        for name in names:
+            bench.api("DELETE", f"/api/vhosts/{name}")
+
+
+@behaviour_in_own_vhost
+def line_feeds_over_http(bench):
+    """a declaration over HTTP takes line feeds out of a name too"""
+    vhost = bench.parameters.virtual_host
+    for kind, body in [("queues", {}), ("exchanges", {"type": "direct"})]:
+        bench.api("PUT", f"/api/{kind}/{vhost}/{quote(broken('cafe'))}", body)
+    return [spellings(bench.api("GET", f"/api/{kind}/{vhost}")) for kind in ("queues", "exchanges")]

@@ -54,7 +54,7 @@ extension Relay {
     func keep(_ client: ChannelReference) -> RelayChannel? {
         guard let channel = known(client), !channel.isClosing else { return nil }
         channel.isKept = true
-        for tag in channel.consumers.keys.sorted() { send(BasicCancel(consumerTag: tag), on: channel) }
+        for tag in channel.consumers.sortedNames { send(BasicCancel(consumerTag: tag), on: channel) }
         return channel
     }
 

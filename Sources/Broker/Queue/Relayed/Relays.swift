@@ -20,7 +20,7 @@ final class Relays {
     private var waiting: [UInt64] = []
     private var seenIndex: UInt64 = 0
     /// The relays for requests of the control plane, by home and virtual host.
-    private var forControl: [String: UInt64] = [:]
+    private var forControl = NameTable<UInt64>()
     /// Mirrored queues whose consumers and requests here must go to the leader again, with the metadata index that this
     /// node must have applied before, and when to try.
     private var unattended: [UInt64: UInt64] = [:]

@@ -25,7 +25,7 @@ extension Action {
 extension Need {
     fileprivate static let closableConnection = Need.endpoint { endpoint, state in
         guard let user = endpoint.user, !user.has(.administrator), let owner = state.targetClient?.user,
-            owner != user.name
+            owner !== user.name
         else { return nil }
         return "the connection belongs to \(owner); \(user.name) needs the tag administrator to close it"
     }

@@ -31,11 +31,15 @@ struct Definition: Hashable, Sendable {
             (self.kind, self.vhost, self.names) = (kind, vhost ?? "", names)
         }
 
+        static func == (left: ID, right: ID) -> Bool {
+            left.kind == right.kind && left.vhost === right.vhost && left.names.elementsEqual(right.names) { $0 === $1 }
+        }
+
         static func < (left: ID, right: ID) -> Bool {
-            guard (left.kind, left.vhost) == (right.kind, right.vhost) else {
-                return (left.kind.rawValue, left.vhost) < (right.kind.rawValue, right.vhost)
+            guard left.kind == right.kind, left.vhost === right.vhost else {
+                return (left.kind.rawValue, left.vhost.exact) < (right.kind.rawValue, right.vhost.exact)
             }
-            return left.names.lexicographicallyPrecedes(right.names)
+            return left.names.lexicographicallyPrecedes(right.names) { $0.exact < $1.exact }
         }
     }
 

@@ -49,7 +49,7 @@ extension DefinitionsComparison {
         for difference in sent {
             switch difference.item.content {
             case .setting(.vhost): break
-            case .setting(.user(let user)) where user.name != broker.user?.name: first.append(.user(user))
+            case .setting(.user(let user)) where user.name !== broker.user?.name: first.append(.user(user))
             case .setting(.permission(let may)): rest.permissions.add(may)
             case .setting(.topicPermission(let may)): rest.topicPermissions.add(may)
             case .setting(.globalParameter(let parameter)): rest.globalParameters.add(parameter)
@@ -76,21 +76,21 @@ extension DefinitionsComparison {
 
     /// The vhosts that are new or get a setting, each with the settings that stay.
     private func vhosts(_ sent: [Definition]) -> [VhostMetadata] {
-        var vhosts: [String: VhostMetadata] = [:]
+        var vhosts: [ExactName: VhostMetadata] = [:]
         for item in sent {
             guard case .setting(.vhost(let source)) = item.content else { continue }
             var vhost = VhostMetadata(name: source.name)
             if case .setting(.vhost(let stored))? = present[Definition.ID(.vhost, source.name)]?.content {
                 vhost = stored
             }
-            vhost = vhosts[source.name] ?? vhost
+            vhost = vhosts[source.name.exact] ?? vhost
             switch item.id.names.first {
             case Definition.description: vhost.description = source.description
             case Definition.tags: vhost.tags = source.tags
             case Definition.defaultQueueType: vhost.defaultQueueType = source.defaultQueueType
             default: break
             }
-            vhosts[source.name] = vhost
+            vhosts[source.name.exact] = vhost
         }
         return vhosts.values.sorted { $0.name < $1.name }
     }

@@ -47,17 +47,17 @@ public struct DefinitionsComparison: Hashable, Sendable {
                 "the comparison", reason: "\(request.source.name) names no vhosts; choose the vhost to compare")
         }
         (self.request, self.broker, present) = (request, broker, here.definitions.items())
-        let unexported = Set(here.unexportedUsers + request.source.unexportedUsers)
-        unexportedUsers = unexported.sorted()
+        let unexported = (here.unexportedUsers + request.source.unexportedUsers).distinctNames
+        unexportedUsers = unexported
         let wanted = source.items(in: source.areOfOneVhost ? request.vhost : nil)
         let ids = Set(wanted.keys).union(present.keys.filter { source.has($0.kind) })
-            .filter { request.vhost == nil || $0.vhost == request.vhost }.sorted()
+            .filter { request.vhost == nil || $0.vhost === request.vhost }.sorted()
         if let vhost = request.vhost, ids.allSatisfy({ wanted[$0] == nil }) {
             throw .notBegun("the comparison", reason: "\(request.source.name) has nothing in vhost '\(vhost)'")
         }
         // What an item depends on comes before it.
         var added: [Definition.ID: Definition] = [:]
-        for id in ids where (wanted[id] ?? present[id])?.user.map(unexported.contains) != true {
+        for id in ids where (wanted[id] ?? present[id])?.user.map(unexported.contains(name:)) != true {
             var (old, new) = (present[id], wanted[id])
             adjust(&old, &new, added)
             guard var difference = Difference(here: old, source: new) else {

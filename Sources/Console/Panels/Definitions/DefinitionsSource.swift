@@ -28,8 +28,8 @@ public struct DefinitionsSource: Hashable, Sendable {
         // RabbitMQ 3.10 exports only the names of vhosts.
         source.definitions.vhosts = settings.vhosts
         source.definitions.topicPermissions = source.definitions.topicPermissions ?? []
-        let exported = Set((source.definitions.users ?? []).map(\.name))
-        source.unexportedUsers = settings.users.map(\.name).filter { !exported.contains($0) }
+        let exported = Set((source.definitions.users ?? []).map(\.name.exact))
+        source.unexportedUsers = settings.users.map(\.name).filter { !exported.contains($0.exact) }
         return source
     }
 
@@ -64,7 +64,7 @@ public struct DefinitionsSource: Hashable, Sendable {
         // RabbitMQ 4.3 and LavinMQ export no internal exchanges, but their bindings.
         // Federation and LavinMQ's MQTT declare their own.
         let own: [String?] = ["x-federation-upstream", "mqtt"]
-        let exported = Set((definitions.exchanges ?? []).map { [$0.vhost, $0.name] })
+        let exported = Set((definitions.exchanges ?? []).map { [$0.vhost?.exact, $0.name.exact] })
         let missing = exchanges.filter { $0.internal == true && !own.contains($0.type) }.map { exchange in
             BrokerDefinitions.Declaration(
                 vhost: namesVhosts ? exchange.vhost : nil, name: exchange.name, type: exchange.type,
@@ -72,7 +72,7 @@ public struct DefinitionsSource: Hashable, Sendable {
                 arguments: exchange.arguments)
         }
         definitions.exchanges =
-            ((definitions.exchanges ?? []) + missing.filter { !exported.contains([$0.vhost, $0.name]) })
+            ((definitions.exchanges ?? []) + missing.filter { !exported.contains([$0.vhost?.exact, $0.name.exact]) })
             .filter { !$0.isReserved }
         // A queue that exists without a type is classic. In a file, no type means the default of the vhost.
         definitions.queues = definitions.queues?.map { queue in
@@ -81,11 +81,11 @@ public struct DefinitionsSource: Hashable, Sendable {
             return queue
         }
         // LavinMQ exports the bindings of the default exchange and of exclusive queues, which no broker can import.
-        let queues = Set((definitions.queues ?? []).map { [$0.vhost, $0.name] })
+        let queues = Set((definitions.queues ?? []).map { [$0.vhost?.exact, $0.name.exact] })
         definitions.bindings = definitions.bindings?.filter { binding in
             !binding.source.isEmpty
                 && (binding.destinationType == .exchange
-                    || queues.contains([binding.vhost, binding.destination]))
+                    || queues.contains([binding.vhost?.exact, binding.destination.exact]))
         }
     }
 

@@ -85,7 +85,7 @@ struct ObjectList: Sendable {
         longestCells = (rows.first?.cells.indices ?? 0..<0).map { place in
             rows.reduce(0) { max($0, TextWidth.of($1.cells[place].text)) }
         }
-        hasSeveralVhosts = rows.contains { $0.ref.id.vhost != rows[0].ref.id.vhost }
+        hasSeveralVhosts = rows.contains { $0.ref.id.vhost !== rows[0].ref.id.vhost }
         settleSelection()
         if !frozen, let awaited, let row = rows.firstIndex(where: { $0.ref == awaited }) { select(row: row) }
     }

@@ -123,7 +123,7 @@ extension Form {
     {
         let component = fields[1].text
         let vhost = component == ListedParameter.global ? nil : fields[2].text
-        let taken = listed.filter { $0.component == component && $0.vhost == vhost }.map(\.name)
+        let taken = listed.filter { $0.component == component && $0.vhost === vhost }.map(\.name)
         try check(newName: fields[0].text, field: 0, of: "parameter", taken: taken)
         try check(newName: component, field: 1, of: "component", taken: [])
         if vhost == "" { throw Problem(2, "a vhost is needed; the default one is \"/\"") }

@@ -19,7 +19,7 @@ extension Action {
         description: "take the user's access to this vhost away",
         group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator), .setCell], footerRank: 3,
         run: { state in
-            state.act(on: state.targetCell) { $0.confirm(.clearPermission($1, isLogin: $1.user.name == $0.login)) }
+            state.act(on: state.targetCell) { $0.confirm(.clearPermission($1, isLogin: $1.user.name === $0.login)) }
         })
 
     static let setTopicPermission = Action(
@@ -78,7 +78,7 @@ extension ConsoleState {
             .leading("Topic permissions of \(cell.title)", verb: verb, fields: [.choice("exchange", choices)], at: now)
             {
                 let exchange = $0[0].text
-                return { state in next(&state, cell.topics.first { $0.exchange == exchange }) }
+                return { state in next(&state, cell.topics.first { $0.exchange === exchange }) }
             })
     }
 }
@@ -130,7 +130,7 @@ extension Mutation {
         let title = "topic permission of \(known.user) on \(known.exchange)"
         return clear("topic permission", id, title: title) { endpoint throws(EndpointError) in
             let topics = try await ListedUser.read(endpoint, user: known.user).topicPermissions(in: known.vhost)
-            guard let topic = topics.first(where: { $0.exchange == known.exchange }) else {
+            guard let topic = topics.first(where: { $0.exchange === known.exchange }) else {
                 throw .notFound(id.description)
             }
             return BlastRadius { _ in
@@ -168,7 +168,7 @@ extension Form {
     /// Sets a new topic permission of a cell, or changes a known one.
     static func topicPermission(_ cell: PermissionCell, _ known: TopicPermissionInfo?, at now: Duration) -> Form {
         let topicExchanges = Names(resources: [.list(.exchanges)]) { _, _, monitor in
-            (monitor.exchanges.value?.items ?? []).filter { $0.vhost == cell.vhost && $0.type == "topic" }.map(\.name)
+            (monitor.exchanges.value?.items ?? []).filter { $0.vhost === cell.vhost && $0.type == "topic" }.map(\.name)
         }
         return Form(
             "Topic permission of \(cell.title)", verb: "Set",

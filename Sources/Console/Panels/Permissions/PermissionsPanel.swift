@@ -45,7 +45,7 @@ extension ConsoleState {
     /// The vhost of the selected column.
     var selectedMatrixVhost: String? {
         let vhosts = matrixVhosts
-        return vhosts.first { $0 == matrixVhost } ?? vhosts.first
+        return vhosts.first { $0 === matrixVhost } ?? vhosts.first
     }
 
     /// The cell that a reference names; for a row, its cell in the selected column. Nil if the user is not listed.
@@ -58,13 +58,13 @@ extension ConsoleState {
     mutating func showMatrix(user: String) -> [Effect] {
         (self[.permissions].opened, self[.permissions].filter) = (nil, "")
         let effects = show(.permissions)
-        if let row = list.rows.firstIndex(where: { $0.ref.id.name == user }) { list.select(row: row) }
+        if let row = list.rows.firstIndex(where: { $0.ref.id.name === user }) { list.select(row: row) }
         return effects
     }
 
     fileprivate mutating func moveInMatrix(by step: Int) {
         let vhosts = matrixVhosts
-        guard let place = vhosts.firstIndex(where: { $0 == selectedMatrixVhost }) else { return }
+        guard let place = vhosts.firstIndex(where: { $0 === selectedMatrixVhost }) else { return }
         matrixVhost = vhosts[min(max(0, place + step), vhosts.count - 1)]
     }
 }

@@ -16,7 +16,7 @@ struct PolicyReading: Hashable, Sendable {
         let policies =
             isOperator
             ? try await endpoint.operatorPolicies(vhost: id.vhost) : try await endpoint.policies(vhost: id.vhost)
-        guard let policy = policies.first(where: { $0.name == id.name }) else {
+        guard let policy = policies.first(where: { $0.name === id.name }) else {
             throw .notFound("policy '\(id.name)' in vhost '\(id.vhost)'")
         }
         let page = try await endpoint.queues(

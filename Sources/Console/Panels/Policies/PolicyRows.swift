@@ -51,7 +51,7 @@ extension PolicyInfo {
 
     /// Whether it applies to a queue.
     func holds(for queue: QueueInfo) -> Bool {
-        queue.vhost == vhost && (isOperator ? queue.operatorPolicy : queue.policy) == name
+        queue.vhost === vhost && (isOperator ? queue.operatorPolicy : queue.policy) === name
     }
 
     /// The number of queues to which it applies. Nil if that is unknown: there are too many queues, or the broker's

@@ -65,7 +65,7 @@ extension Form {
             switch fields[1].text {
             case kinds[0]:
                 if to.isEmpty { throw Problem(0, "enter the target queue") }
-                if to == queue.name { throw Problem(0, "the target must be another queue") }
+                if to === queue.name { throw Problem(0, "the target must be another queue") }
                 target = .queue(to)
             case kinds[1]:
                 if to.isEmpty { throw Problem(0, "enter the exchange; each message keeps its routing key") }

@@ -105,13 +105,13 @@ extension Form {
         // with one (406). RabbitMQ adds the vhost's default type to such declarations, so there the type must be named.
         // In RabbitMQ 4 every vhost has one, also if the broker does not say so.
         let isRabbitMQ4 = endpoint?.product == .rabbitMQ && endpoint?.isAtLeast(4, 0) == true
-        let withDefaultType = Set(vhosts.filter { $0.defaultQueueType != nil }.map(\.name))
+        let withDefaultType = vhosts.filter { $0.defaultQueueType != nil }.map(\.name)
         return Form(
             "Declare a queue", verb: "Declare",
             fields: [
                 .text("name"), .vhost(vhost),
                 .choice("type", endpoint?.queueTypes ?? ["classic"]).following { fields in
-                    vhosts.first { $0.name == fields[1].text }?.defaultQueueType
+                    vhosts.first { $0.name === fields[1].text }?.defaultQueueType
                 },
                 .flag("durable", true),
                 .flag("auto-delete", false), .arguments("arguments", known: .queueArguments),
@@ -122,7 +122,7 @@ extension Form {
             let type = fields[2].text
             if type != "classic", !fields[3].isOn { throw Problem(3, "a \(type) queue is always durable") }
             if type != "classic", fields[4].isOn { throw Problem(4, "a \(type) queue cannot be auto-delete") }
-            let namesClassic = isRabbitMQ4 || withDefaultType.contains(fields[1].text)
+            let namesClassic = isRabbitMQ4 || withDefaultType.contains(name: fields[1].text)
             return .declareQueue(
                 QueueID(vhost: fields[1].text, name: fields[0].text),
                 QueueSettings(

@@ -25,12 +25,12 @@ struct ListedUser: Hashable, Sendable, Encodable {
     {
         let settings = try await endpoint.configuring.settings(
             [.user, .userLimit, .permission, .topicPermission], vhost: nil, name: name)
-        let permissions = Dictionary(grouping: settings.permissions, by: \.user)
-        let topics = Dictionary(grouping: settings.topicPermissions, by: \.user)
+        let permissions = Dictionary(grouping: settings.permissions, by: \.user.exact)
+        let topics = Dictionary(grouping: settings.topicPermissions, by: \.user.exact)
         return settings.users.map { user in
             ListedUser(
                 name: user.name, tags: user.tags, hasPassword: !user.passwordHash.isEmpty, limits: user.limits,
-                permissions: permissions[user.name] ?? [], topicPermissions: topics[user.name] ?? [])
+                permissions: permissions[user.name.exact] ?? [], topicPermissions: topics[user.name.exact] ?? [])
         }
     }
 
@@ -42,9 +42,9 @@ struct ListedUser: Hashable, Sendable, Encodable {
 
     var isAdministrator: Bool { tags.contains(EndpointUser.Tag.administrator.rawValue) }
 
-    func permission(in vhost: String) -> PermissionInfo? { permissions.first { $0.vhost == vhost } }
+    func permission(in vhost: String) -> PermissionInfo? { permissions.first { $0.vhost === vhost } }
 
-    func topicPermissions(in vhost: String) -> [TopicPermissionInfo] { topicPermissions.filter { $0.vhost == vhost } }
+    func topicPermissions(in vhost: String) -> [TopicPermissionInfo] { topicPermissions.filter { $0.vhost === vhost } }
 
     /// What its tags allow in the management API (https://www.rabbitmq.com/docs/management#permissions).
     var managementWords: String {
@@ -75,5 +75,5 @@ extension PolledList<[ListedUser]> {
 
 extension MonitorState {
     /// The user with a name, as it was listed.
-    func user(named name: String) -> ListedUser? { self[.users].value?.first { $0.name == name } }
+    func user(named name: String) -> ListedUser? { self[.users].value?.first { $0.name === name } }
 }

@@ -29,7 +29,7 @@ extension Action {
         group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator)], footerRank: 4,
         naming: .target,
         run: { state in
-            state.act(on: state.targetUser) { $0.confirm(.deleteUser($1.name, isLogin: $1.name == $0.login)) }
+            state.act(on: state.targetUser) { $0.confirm(.deleteUser($1.name, isLogin: $1.name === $0.login)) }
         })
 }
 
@@ -109,7 +109,7 @@ extension Mutation {
         var mutation = clear("user", Setting.ID(.user, name: name)) { endpoint throws(EndpointError) in
             let vhosts = try await ListedUser.read(endpoint, user: name).permissions.map(\.vhost)
             let page = try await endpoint.connections(ListRequest(vhost: nil))
-            let open = Figures.counted(page.items.count { $0.user == name }, "open connection")
+            let open = Figures.counted(page.items.count { $0.user === name }, "open connection")
             let scope = page.isWhole ? "" : "of \(Figures.exact(page.items.count)) read; "
             return BlastRadius(needsTypedName: isLogin) { age in
                 (isLogin ? ["This console is logged in as this user, and stops working at once."] : []) + [
@@ -131,7 +131,7 @@ extension Form {
         let fields = userFields(known, hasLimits: state.monitor.capabilities?.hasUserLimits != false)
         let taken = state.monitor[.users].value?.map(\.name) ?? []
         let (title, verb) = known.map { ("Edit user \($0.name)", "Save") } ?? ("Add a user", "Add")
-        guard let known, known.name == state.login else {
+        guard let known, known.name === state.login else {
             return Form(title, verb: verb, fields: fields, at: state.now) { fields throws(Problem) in
                 .setUser(try userChange(fields, known, taken: taken))
             }

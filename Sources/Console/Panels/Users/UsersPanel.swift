@@ -28,7 +28,7 @@ private let userColumns: [ObjectColumn] = [
 
 private let userListing = Listing(
     "user", userColumns, items: { $0[.users].page() }, ref: { .user($0.name) }, unlisted: { _ in nil },
-    rows: { users, monitor in users.map { row($0, isLogin: $0.name == monitor.capabilities?.user?.name) } })
+    rows: { users, monitor in users.map { row($0, isLogin: $0.name === monitor.capabilities?.user?.name) } })
 
 private func row(_ user: ListedUser, isLogin: Bool) -> ObjectRow {
     var row = ObjectRow(.user(user.name))

@@ -26,12 +26,12 @@ struct ListedVhost: Hashable, Sendable, Encodable {
         let seesUsers = try await endpoint.capabilities().user?.has(.administrator) != false
         let settings = try await endpoint.configuring.settings(
             seesUsers ? [.vhostLimit, .permission] : [.vhostLimit], vhost: nil, name: nil)
-        let limits = Dictionary(settings.vhostLimits.byOwner.map { ($0.owner, $0.limits) }) { $1 }
-        let permissions = Dictionary(grouping: settings.permissions, by: \.vhost)
+        let limits = Dictionary(settings.vhostLimits.byOwner.map { ($0.owner.exact, $0.limits) }) { $1 }
+        let permissions = Dictionary(grouping: settings.permissions, by: \.vhost.exact)
         return try await endpoint.vhosts().map { info in
             ListedVhost(
-                info: info, limits: limits[info.name] ?? [:],
-                permissions: seesUsers ? permissions[info.name] ?? [] : nil)
+                info: info, limits: limits[info.name.exact] ?? [:],
+                permissions: seesUsers ? permissions[info.name.exact] ?? [] : nil)
         }
     }
 
@@ -64,7 +64,7 @@ extension PolledList<[ListedVhost]> {
 
 extension MonitorState {
     /// The vhost with a name, as its panel has listed it.
-    func vhost(named name: String) -> ListedVhost? { self[.listedVhosts].value?.first { $0.info.name == name } }
+    func vhost(named name: String) -> ListedVhost? { self[.listedVhosts].value?.first { $0.info.name === name } }
 }
 
 private let vhostColumns: [ObjectColumn] = [
