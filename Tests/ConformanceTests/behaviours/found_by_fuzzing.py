@@ -211,3 +211,16 @@ def burst_beyond_limit_reaches_consumer(bench):
         step("A1", "queue.declare", queue="q1", arguments=arguments),
         step("A1", "basic.consume", queue="q1", consumer_tag="c1"),
         step("B1", "basic.publish", routing_key="q1", bodies=["m1", "m2", "m3", "m4", "m5"]))
+
+
+@behaviour_in_own_vhost
+def burst_without_consumer_leaves_room(bench):
+    """messages of one write that have no time to live expire one by one, and a queue with a limit refuses none"""
+    arguments = {
+        "x-max-length": 1, "x-overflow": "reject-publish", "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "q2"}
+    return answers(
+        bench,
+        step("A1", "queue.declare", queue="q1", arguments=arguments),
+        step("A1", "queue.declare", queue="q2"),
+        step("B1", "confirm.select"),
+        step("B1", "basic.publish", routing_key="q1", expiration="0", bodies=["m1", "m2", "m3", "m4", "m5"]))

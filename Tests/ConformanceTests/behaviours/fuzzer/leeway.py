@@ -205,17 +205,11 @@ def priority_queue_expires_at_once(method, fields, channel, player):
 
 
 @rule
-def burst_expires_together(method, fields, channel, player):
-    """Messages with no time to live that come in one write expire after it. Until then they count for Warren's limit."""
-    is_burst = fields.get("expiration") == "0" and len(fields.get("bodies", [])) > 1
-    return is_burst and any(is_limited(queue.arguments) for queue in player.queues.values())
-
-
-@rule
 def expired_and_surplus(method, fields, channel, player):
     """A message with no time to live in a queue without room dies of either. RabbitMQ always names the length."""
     arguments = fields.get("arguments", {})
-    return arguments.get("x-message-ttl") == 0 and is_limited(arguments) and "x-dead-letter-exchange" in arguments
+    may_lack_room = arguments.get("x-max-length") == 0 or "x-max-length-bytes" in arguments
+    return arguments.get("x-message-ttl") == 0 and may_lack_room and "x-dead-letter-exchange" in arguments
 
 
 @rule

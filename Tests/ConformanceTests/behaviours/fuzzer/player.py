@@ -78,8 +78,8 @@ class Player:
     skipped step, the names of the rules against it.
     """
 
-    def __init__(self, parameters, quiet_rounds, taken_out):
-        self.taken_out = taken_out
+    def __init__(self, parameters, quiet_rounds, taken_out=None):
+        self.taken_out = [] if taken_out is None else taken_out
         self.parameters = parameters
         self.quiet_rounds = quiet_rounds
         self.wires = {}
@@ -383,7 +383,7 @@ def read_content(wire):
 
 def transcript(parameters, steps, quiet_rounds=PATIENT_ROUNDS, taken_out=None):
     """The answers to each step. A broker that stops answering ends the list with a line that says so."""
-    player, answers = Player(parameters, quiet_rounds, [] if taken_out is None else taken_out), []
+    player, answers = Player(parameters, quiet_rounds, taken_out), []
     try:
         for step in steps:
             answers.append(player.play(step))
