@@ -19,7 +19,7 @@ extension MoveRun {
         let meter = QueueMeter(vhost: order.from.vhost, channel: try await publishing.openChannel(), endpoint: endpoint)
         var room = TargetRoom(plan, source: order.from.name)
         func measure(_ queue: String) async throws {
-            guard plan.limits[queue] != nil, !room.knows(queue) else { return }
+            guard plan.limits[queue.exact] != nil, !room.knows(queue) else { return }
             room.record(try await meter.measure(queue, withBytes: room.needsBytes(of: queue)), of: queue)
         }
         // Later the source does not count the messages that the move holds.

@@ -39,8 +39,8 @@ struct TargetRoom {
 
     let plan: MovePlan
     private let source: String
-    private var gauges: [String: Gauge] = [:]
-    private var routes: [[String]: [String]] = [:]
+    private var gauges: [ExactName: Gauge] = [:]
+    private var routes: [[ExactName]: [String]] = [:]
 
     init(_ plan: MovePlan, source: String) {
         self.plan = plan
@@ -48,44 +48,44 @@ struct TargetRoom {
     }
 
     /// Whether a queue was measured.
-    func knows(_ queue: String) -> Bool { gauges[queue] != nil }
+    func knows(_ queue: String) -> Bool { gauges[queue.exact] != nil }
 
     /// Whether the next measurement of a queue must have its bytes. Later ones are derived from the first.
-    func needsBytes(of queue: String) -> Bool { plan.limits[queue]?.maxBytes != nil && !knows(queue) }
+    func needsBytes(of queue: String) -> Bool { plan.limits[queue.exact]?.maxBytes != nil && !knows(queue) }
 
     /// How many more messages a queue takes, as far as their number decides; nil if consumers may make room.
     func spareLength(of queue: String) -> Int? {
-        guard let limit = plan.limits[queue], let gauge = gauges[queue] else { return nil }
+        guard let limit = plan.limits[queue.exact], let gauge = gauges[queue.exact] else { return nil }
         if limit.dropsAtOnce { return 0 }
         return gauge.hasConsumers ? nil : limit.maxLength.map { max(0, $0 - gauge.ready) }
     }
 
     /// A queue was measured while no message was on its way to it.
     mutating func record(_ length: Length, of queue: String) {
-        var gauge = gauges[queue] ?? Gauge()
+        var gauge = gauges[queue.exact] ?? Gauge()
         // The source does not count the messages that the move holds, but it gets them back.
-        let ready = queue == source ? max(gauge.ready, length.ready) : length.ready
+        let ready = queue === source ? max(gauge.ready, length.ready) : length.ready
         // The messages of other publishers count with the average size.
         let grown = Double(gauge.bytes) * Double(ready) / Double(max(1, gauge.ready))
         gauge.bytes = length.bytes ?? (ready == 0 ? 0 : max(gauge.bytes, Int(min(grown, 0x1p62))))
         gauge.ready = ready
-        gauge.hasConsumers = length.hasConsumers && queue != source
-        gauge.credit = min(MoveOrder.window, max(1, ((plan.limits[queue]?.maxLength ?? .max) - ready) / 2))
+        gauge.hasConsumers = length.hasConsumers && queue !== source
+        gauge.credit = min(MoveOrder.window, max(1, ((plan.limits[queue.exact]?.maxLength ?? .max) - ready) / 2))
         gauge.isFresh = true
-        gauges[queue] = gauge
+        gauges[queue.exact] = gauge
     }
 
     /// Takes room for a message in every limited queue that it may reach. If one queue has none, nothing is taken.
     mutating func reserve(exchange: String, key: String, headerBytes: Int, bodyBytes: Int) -> Shortage? {
         guard !plan.limits.isEmpty else { return nil }
         if routes.count > Self.maxKnownRoutes { routes.removeAll() }
-        let queues = routes[[exchange, key]] ?? plan.limitedQueues(behind: exchange, key: key)
-        routes[[exchange, key]] = queues
+        let queues = routes[[exchange.exact, key.exact]] ?? plan.limitedQueues(behind: exchange, key: key)
+        routes[[exchange.exact, key.exact]] = queues
         var taken: [(queue: String, gauge: Gauge)] = []
         for queue in queues {
-            guard let limit = plan.limits[queue] else { continue }
+            guard let limit = plan.limits[queue.exact] else { continue }
             if limit.dropsAtOnce { return Shortage(queue: queue, reason: reasonToStop(at: queue)) }
-            guard var gauge = gauges[queue], gauge.credit > 0 else { return Shortage(queue: queue) }
+            guard var gauge = gauges[queue.exact], gauge.credit > 0 else { return Shortage(queue: queue) }
             let extra = headerBytes + exchange.utf8.count + key.utf8.count + Self.overheadBytes
             let size = bodyBytes + (limit.countsHeaders ? extra : 0)
             let fitsLength = gauge.ready < limit.maxLength ?? .max
@@ -99,15 +99,15 @@ struct TargetRoom {
             gauge.isFresh = false
             taken.append((queue, gauge))
         }
-        for (queue, gauge) in taken { gauges[queue] = gauge }
+        for (queue, gauge) in taken { gauges[queue.exact] = gauge }
         return nil
     }
 
     /// Why a move stops at a queue without ``spareLength(of:)``.
     func reasonToStop(at queue: String) -> String {
-        plan.limits[queue]?.dropsAtOnce == true
+        plan.limits[queue.exact]?.dropsAtOnce == true
             ? "\(queue) would drop them: its message TTL is 0"
-            : Self.reason(queue, plan.limits[queue]?.maxLength, "message")
+            : Self.reason(queue, plan.limits[queue.exact]?.maxLength, "message")
     }
 
     private static func reason(_ queue: String, _ limit: Int?, _ unit: String) -> String {

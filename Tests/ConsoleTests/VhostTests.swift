@@ -63,3 +63,27 @@ func deletedVhost() throws {
     #expect(state.lines.contains { $0.contains("vhost 'test' does not exist, or this user may not see it") })
     #expect(!state.lines.contains { $0.contains("There are no queues") || $0.contains("loading") })
 }
+
+/// "café" with one character for the "é", and with two.
+private let twins = ["caf\u{e9}", "cafe\u{301}"]
+
+@Test("two vhosts whose names look alike are both offered, and a change from one to the other asks the broker")
+func twinVhosts() throws {
+    let monitor = Fixture.objects {
+        $0.vhosts = Sample(value: twins.map { VhostInfo(name: $0) }, sampledAt: .seconds(60))
+    }
+    var state = try Fixture.console(monitor: monitor, panel: .queues)
+    #expect(state.vhosts.count == 2)
+    for vhost in twins { #expect(!state.pick(vhost: vhost).isEmpty && state.pageRequest.vhost === vhost) }
+}
+
+@Test("marking a queue does not mark another whose name looks alike")
+func twinQueues() throws {
+    let queues = twins.map { QueueInfo(vhost: "/", name: $0) }
+    let monitor = Fixture.objects {
+        $0.queues = Sample(value: Page(whole: queues), sampledAt: .seconds(60))
+    }
+    var state = try Fixture.console(monitor: monitor, panel: .queues)
+    _ = state.press([" "])
+    #expect(state.queues.rows.count == 2 && state.queues.rows.count { state.queues.marks.contains($0.ref) } == 1)
+}

@@ -99,7 +99,7 @@ extension Inspecting {
             withStatistics: withStatistics)
         while true {
             let page = try await queues(request)
-            let found = page.items.first { $0.vhost == id.vhost && $0.name.utf8.elementsEqual(id.name.utf8) }
+            let found = page.items.first { $0.id == id }
             if let found { return found }
             guard page.page == request.page, !page.items.isEmpty, request.page * request.pageSize < page.filteredCount
             else { throw .notFound("queue '\(id.name)' in vhost '\(id.vhost)'") }

@@ -22,8 +22,8 @@ public struct MovePlan: Sendable {
     /// Whether the broker may delete the source with its messages when its last consumer leaves.
     public let isSourceAutoDelete: Bool
     /// The limits of the queues that the messages may reach, by the names of the queues.
-    public private(set) var limits: [String: Limit] = [:]
-    private var exchanges: [String: Exchange] = [:]
+    public private(set) var limits: [ExactName: Limit] = [:]
+    private var exchanges: [ExactName: Exchange] = [:]
 
     /// Reads the source and the target of an order.
     ///
@@ -54,11 +54,11 @@ public struct MovePlan: Sendable {
         case .exchange(let name):
             queues = try await endpoint.everyQueue(vhost: vhost)
             if !name.isEmpty { try await readExchanges(of: vhost, at: endpoint) }
-            if let reached = reach(from: name, key: nil) { queues.removeAll { !reached.contains($0.name) } }
+            if let reached = reach(from: name, key: nil) { queues.removeAll { !reached.contains($0.name.exact) } }
         case .origin: queues = try await endpoint.everyQueue(vhost: vhost).filter { $0.id != order.from }
         }
         // The queue of a tail is meant to drop its copies. A stream has a retention, which is no limit.
-        queues.removeAll { $0.vhost != vhost || $0.type == "stream" || $0.name.hasPrefix(TailOrder.queuePrefix) }
+        queues.removeAll { $0.vhost !== vhost || $0.type == "stream" || $0.name.hasPrefix(TailOrder.queuePrefix) }
         let product = try await endpoint.capabilities().product
         let policies =
             queues.allSatisfy { $0.effectivePolicyDefinition != nil }
@@ -71,7 +71,7 @@ public struct MovePlan: Sendable {
                 limit.maxLength = nil
                 if order.body == nil { limit.maxBytes = nil }
             }
-            if limit.maxLength != nil || limit.maxBytes != nil || limit.dropsAtOnce { limits[queue.name] = limit }
+            if limit.maxLength != nil || limit.maxBytes != nil || limit.dropsAtOnce { limits[queue.name.exact] = limit }
         }
     }
 
@@ -79,13 +79,13 @@ public struct MovePlan: Sendable {
         let listed = try await endpoint.everyExchange(vhost: vhost)
         let policies = listed.allSatisfy { $0.policy == nil } ? [] : try await endpoint.policies(vhost: vhost)
         for exchange in listed {
-            let settings = policies.first { $0.name == exchange.policy }?.definition
-            exchanges[exchange.name] = Exchange(
+            let settings = policies.first { $0.name === exchange.policy }?.definition
+            exchanges[exchange.name.exact] = Exchange(
                 type: exchange.type,
                 alternate: exchange.alternateExchange ?? settings?["alternate-exchange"]?.stringValue)
         }
         for binding in try await endpoint.bindings(.all(vhost: vhost)) {
-            exchanges[binding.source]?.bindings.append(binding)
+            exchanges[binding.source.exact]?.bindings.append(binding)
         }
     }
 
@@ -94,24 +94,24 @@ public struct MovePlan: Sendable {
     /// The queues with a limit that a message may reach, by name. Where the route depends on more than the key, as at
     /// a headers exchange, every binding counts.
     public func limitedQueues(behind exchange: String, key: String) -> [String] {
-        (reach(from: exchange, key: key) ?? []).filter { limits[$0] != nil }.sorted()
+        (reach(from: exchange, key: key) ?? []).filter { limits[$0] != nil }.sorted().map(\.wrappedValue)
     }
 
     /// The queues that a message with this key may reach; without a key, any message. Nil for every queue.
-    private func reach(from start: String, key: String?) -> Set<String>? {
-        var (found, waiting, seen): (Set<String>, [String], Set<String>) = ([], [start], [])
+    private func reach(from start: String, key: String?) -> Set<ExactName>? {
+        var (found, waiting, seen): (Set<ExactName>, [String], Set<ExactName>) = ([], [start], [])
         while let name = waiting.popLast() {
-            guard seen.insert(name).inserted else { continue }
+            guard seen.insert(name.exact).inserted else { continue }
             if name.isEmpty {
                 guard let key else { return nil }
-                found.insert(key)
-            } else if let exchange = exchanges[name] {
+                found.insert(key.exact)
+            } else if let exchange = exchanges[name.exact] {
                 var isRouted = false
                 for binding in exchange.bindings {
                     let matches = Self.matches(binding.routingKey, key, type: exchange.type)
                     guard matches != false else { continue }
                     if binding.destinationType == .queue {
-                        found.insert(binding.destination)
+                        found.insert(binding.destination.exact)
                         isRouted = isRouted || matches == true
                     } else {
                         waiting.append(binding.destination)
@@ -127,7 +127,7 @@ public struct MovePlan: Sendable {
     private static func matches(_ pattern: String, _ key: String?, type: String?) -> Bool? {
         switch type {
         case "fanout": true
-        case "direct": key.map { $0 == pattern }
+        case "direct": key.map { $0 === pattern }
         case "topic": key.map { matches(topic: pattern, $0) }
         default: nil
         }
@@ -176,7 +176,7 @@ private struct PolicySettings {
         let limiting = operators.filter {
             kinds.contains($0.policy.appliesTo) && $0.pattern?.matches(queue.name) != false
         }
-        return (ordinary.filter { $0.name == queue.policy } + limiting.map(\.policy)).map(\.definition)
+        return (ordinary.filter { $0.name === queue.policy } + limiting.map(\.policy)).map(\.definition)
     }
 }
 
