@@ -130,6 +130,8 @@ extension Node {
         let taking = publish.queues.filter { !$0.refuses(publish.message) }
         let dying = publish.queues.filter { $0.limits.deadLettersRefused && $0.refuses(publish.message) }
         publish.route.exchange.counters.publishOut &-= UInt64(publish.queues.count - taking.count)
+        // As in RabbitMQ, a queue counts the publishes that it refuses too.
+        for queue in publish.queues where queue.refuses(publish.message) { queue.counters.publish &+= 1 }
         if !taking.isEmpty {
             store.memory.retain(record)
             put(record, publish.message, into: taking)

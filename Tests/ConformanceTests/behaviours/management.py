@@ -194,6 +194,25 @@ def keda(bench):
 
 
 @behaviour_in_own_vhost
+def refusals_in_statistics(bench):
+    """a refused publish counts as published into its queue"""
+    channel = bench.channel()
+    counted = {}
+    for kind in ["classic", "quorum"]:
+        arguments = {"x-queue-type": kind, "x-max-length": 1, "x-overflow": "reject-publish"}
+        channel.queue_declare(kind, durable=True, arguments=arguments)
+        for _ in range(9):
+            channel.basic_publish("", kind, b"m")
+
+    def published(kind):
+        counted[kind] = (bench.api("GET", at(bench, "queues", kind))[1].get("message_stats") or {}).get("publish")
+        return counted[kind]
+
+    wait_until(channel.connection, lambda: [published("classic"), published("quorum")] == [9, 9], "the figures")
+    return counted
+
+
+@behaviour_in_own_vhost
 def terraform_binding(bench):
     """Terraform's provider takes the key of a new binding from the location, finds it in the list, and deletes it"""
     declare(bench, "q")

@@ -96,7 +96,7 @@ extension QuorumMember {
     var counters: MessageCounters {
         let totals = machine.totals
         var counters = MessageCounters()
-        counters.publish = totals.enqueued
+        counters.publish = totals.enqueued &+ totals.refused
         counters.deliver = totals.delivered
         counters.deliverNoAck = totals.deliveredNoAck
         counters.get = totals.got
