@@ -7,11 +7,13 @@ import Synchronization
 /// page sorted by messages 1.1 s. One queue by itself takes 1 ms, so 30 rows cost a tenth of a page filtered to their
 /// names.
 extension RemoteEndpoint: QueueCounting {
-    /// The last answers that a census needs, so that it does not ask for them again.
+    /// The last answers that other requests need, so that they do not ask for them again.
     struct Recent {
         var overview: Overview?
         var vhosts: (list: [VhostInfo], at: ContinuousClock.Instant)?
         var downNodes: [String] = []
+        /// The queues of a vhost without counts, while statistics are off.
+        var settings: (queues: [QueueID: QueueInfo], vhost: String?, at: ContinuousClock.Instant)?
         /// The queues of a vhost on other nodes than those that answered.
         var others: (entries: [QueueCensus.Entry], vhost: String?, beside: [String], at: ContinuousClock.Instant)?
     }

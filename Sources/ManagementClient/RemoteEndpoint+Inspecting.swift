@@ -28,9 +28,11 @@ extension RemoteEndpoint {
 
     /// One page of the client connections. Without the tag "monitoring", LavinMQ and RabbitMQ list only the user's own.
     public func connections(_ request: ListRequest) async throws(EndpointError) -> Page<ConnectionInfo> {
-        try await list(
+        let page: Page<ConnectionInfo> = try await list(
             "/api/connections", request, what: "the list of connections", name: \.name, vhost: \.vhost,
             tag: "monitoring")
+        guard page.totalCount == 0, areStatisticsOff else { return page }
+        return request.page(of: try await trackedConnections(), name: \.name, vhost: \.vhost)
     }
 
     /// One page of the channels.
@@ -53,7 +55,28 @@ extension RemoteEndpoint {
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
         let consumers: [ConsumerInfo] = try await get(
             "/api/consumers\(scope)", "the list of consumers", tag: "management")
-        return await naming(consumers)
+        return await naming(try await withOneActive(consumers))
+    }
+
+    /// At most this many queues are asked for their single active consumer.
+    private static let maxDisputedQueues = 20
+
+    /// After a single active consumer was replaced, RabbitMQ 4.3 can list two as active, also after the queue is gone.
+    /// The queue knows which one is.
+    private func withOneActive(_ consumers: [ConsumerInfo]) async throws(EndpointError) -> [ConsumerInfo] {
+        let active = Dictionary(grouping: consumers.filter(\.isSingleActive).compactMap(\.queue)) { $0 }
+        var consumers = consumers
+        for id in active.filter({ $0.value.count > 1 }).keys.sorted().prefix(Self.maxDisputedQueues) {
+            do throws(EndpointError) {
+                let tag = try await queue(vhost: id.vhost, name: id.name).singleActiveConsumerTag
+                consumers = consumers.map { $0.queue == id ? $0.corrected(activeTag: tag) : $0 }
+            } catch .notFound {
+                consumers.removeAll { $0.queue == id }
+            } catch .forbidden, .notBegun {
+                // The user may not read this queue, or no URL can address it: the list stays as the broker gave it.
+            }
+        }
+        return consumers
     }
 
     /// The vhosts that the user may see, by name.

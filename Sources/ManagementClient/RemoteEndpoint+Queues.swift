@@ -9,8 +9,19 @@ extension RemoteEndpoint {
     /// RabbitMQ answers 500 to a sorted list while two nodes have statistics of the same queue, as after a change of
     /// its leader (seen on 3.10.8, 4.0.5 and 4.3.6). The page is then unsorted (``Page/isUnsorted``).
     public func queues(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
-        var request = request
         let capabilities = try await capabilities()
+        guard request.withStatistics, areStatisticsOff else { return try await queues(request, capabilities) }
+        var totals = request
+        totals.withStatistics = false
+        var page = try await queues(totals, capabilities)
+        try await addSettings(to: &page.items, vhost: request.vhost)
+        return page
+    }
+
+    private func queues(
+        _ request: QueuePageRequest, _ capabilities: EndpointCapabilities
+    ) async throws(EndpointError) -> Page<QueueInfo> {
+        var request = request
         if !capabilities.listsWithoutStatistics { request.withStatistics = true }
         if capabilities.product == .rabbitMQ { request = request.readingLetters }
         if capabilities.product == .warren, request.usesRegex {

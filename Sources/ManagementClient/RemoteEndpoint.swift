@@ -118,7 +118,8 @@ public final class RemoteEndpoint: Inspecting, Administering {
 
     /// The nodes the broker lists, by name.
     public func nodes() async throws(EndpointError) -> [NodeInfo] {
-        let nodes: [NodeInfo] = try await get("/api/nodes", "the list of nodes", tag: "monitoring")
+        var nodes: [NodeInfo] = try await get("/api/nodes", "the list of nodes", tag: "monitoring")
+        if areStatisticsOff { try await addAlarms(to: &nodes) }
         recent.withLock { $0.downNodes = nodes.filter { $0.running == false }.map(\.name) }
         return nodes.sorted { $0.name < $1.name }
     }
@@ -127,6 +128,7 @@ public final class RemoteEndpoint: Inspecting, Administering {
     public func queue(vhost: String, name: String) async throws(EndpointError) -> QueueInfo {
         let id = QueueID(vhost: vhost, name: name)
         var queue: QueueInfo = try await get(Self.path("queues", id), Self.title("queue", id), tag: "management")
+        if areStatisticsOff { try await addCounts(to: &queue, title: Self.title("queue", id)) }
         if let consumers = queue.consumerDetails { queue.consumerDetails = await naming(consumers) }
         return queue
     }

@@ -22,6 +22,8 @@ struct Transport: Sendable {
         /// The user tag that allows it, where one tag does.
         var tagNeeded: String?
         var body: ByteBuffer?
+        /// A status outside 2xx that is an answer too, such as 503 from a health check.
+        var answeringStatus: Int?
         /// Fields beyond those of every request. Line ends in a value are written as spaces.
         var headers: [(String, String)] = []
         /// Takes the body of a successful reply piece by piece, on the event loop. The reply's body is then empty.
@@ -78,7 +80,9 @@ struct Transport: Sendable {
     /// Sends a request and returns a reply of status 2xx; everything else is an error.
     func perform(_ request: Request) async throws(EndpointError) -> Reply {
         let reply = try await authorizedExchange(request)
-        guard (200..<300).contains(reply.status) else { throw failure(of: request, reply) }
+        guard (200..<300).contains(reply.status) || reply.status == request.answeringStatus else {
+            throw failure(of: request, reply)
+        }
         return reply
     }
 

@@ -59,6 +59,8 @@ public struct MonitorState: Sendable {
     public var probe: ProbeState?
     /// Past samples for charts.
     public var history = History()
+    /// The names of the queues that are meant to lose messages. The console sets them from its context.
+    public var lossyQueues: [Glob] = []
 
     /// Creates the state before the first answer.
     public init(endpoints: [String], queues: QueuePageRequest = QueuePageRequest()) {
@@ -79,6 +81,9 @@ public struct MonitorState: Sendable {
     public var rowCount: Int {
         lists.reduce(queues.value?.items.count ?? 0) { $0 + ($1.value.value.map($1.key.rowCount) ?? 0) }
     }
+
+    /// Whether the operator has switched the broker's statistics off.
+    public var areStatisticsOff: Bool { overview.value?.statisticsDisabled == true }
 
     /// Whether faults can be injected into the endpoint's nodes and links.
     public var injectsFaults: Bool { capabilities?.injectsFaults == true }

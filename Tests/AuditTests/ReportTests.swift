@@ -35,6 +35,17 @@ struct ReportTests {
         #expect(lines.last == "Grade F: 1 critical, 0 warnings, 1 note.")
     }
 
+    @Test("the limit of a queue that collects the broker's log, and the expiry of an MQTT session, are no findings")
+    func brokersOwnQueues() throws {
+        let json = """
+            {"queues": [{"name": "log", "arguments": {"x-max-length": 9}}, {"name": "q", "arguments": {"x-max-length": 9}},
+                        {"name": "mqtt-subscription-aqos1", "arguments": {"x-expires": 86400000}}],
+             "bindings": [{"source": "amq.rabbitmq.log", "destination": "log", "destination_type": "queue",
+                           "routing_key": "#"}]}
+            """
+        #expect(try found(json) == ["warning drop-head q"])
+    }
+
     @Test("a name is no markup in Markdown and no link in SARIF")
     func escaping() throws {
         let report = AuditReport(try survey(Self.shop))

@@ -79,6 +79,12 @@ struct FailoverPanelTests {
                 && screen.contains { $0.contains("elected") }
                 && Self.outages(on: screen).contains { !$0.hasSuffix("…") }
         }
+
+        try await cluster.killNode(3)
+        try await terminal.wait(for: "a queue in a minority, without a leader") { screen in
+            screen.contains { $0.contains("orders quorum") && $0.hasSuffix("minority") }
+                && Self.lane("rabbit2@localhost", on: screen)?.last != "LEADER"
+        }
     }
 
     /// Selects the node that leads the most queues.

@@ -89,5 +89,21 @@ struct QueuesPanelTests {
         try await terminal.confirm("Declare")
         try await terminal.wait(for: "made-by-hand", ready: 0, unacked: 0)
         #expect(try Clients.look(at: "made-by-hand", at: uri).ready == 0)
+
+        try await seeLosses(terminal, uri: uri)
+    }
+
+    /// The overview derives the rates of dropped, expired and refused messages from the broker's figures.
+    private func seeLosses(_ terminal: TmuxSession, uri: String) async throws {
+        let publisher = try ChildProcess([Repository.python, Repository.script("overfill.py"), uri])
+        defer { publisher.stop() }
+        _ = try await publisher.line(within: patience)
+        try terminal.press("1")
+        for text in [
+            "drops: full at 5: drops its oldest messages, about", "refuses: full at 5: refuses publishes, about",
+            "expires: messages expire after 1.0s and are dropped, about", "confirms: 1 channel, 1 refused",
+        ] {
+            try await terminal.wait(forText: text)
+        }
     }
 }

@@ -17,7 +17,7 @@ private func waiting(
 }
 
 private let meant: [(queue: QueueInfo, words: String)] = [
-    (waiting("log", "stream"), "log: 57 messages in the stream; no consumer is attached."),
+    (waiting("log", "stream"), "log: 57 messages in the stream, no consumer."),
     (
         waiting("retry", arguments: ["x-message-ttl": 30_000, "x-dead-letter-exchange": "orders"]),
         "retry: a delay queue, no consumer needed: messages wait 30s, then go to exchange orders."
@@ -37,7 +37,7 @@ private let meant: [(queue: QueueInfo, words: String)] = [
 @Test("streams and delay queues need no consumer: they are no problem anywhere", arguments: meant.indices)
 func noConsumerNeeded(index: Int) throws {
     let (queue, words) = meant[index]
-    var state = try Fixture.console(columns: 120, monitor: Fixture.monitor(queues: [queue]))
+    var state = try Fixture.console(columns: 120, monitor: Fixture.monitor(queues: [queue, Fixture.stub("work")]))
     #expect(state.lines.contains { $0.contains(words) }, "under the table")
     let row = try #require(state.lines.first { $0.hasPrefix(">\(queue.name) ") })
     #expect(!row.contains("0!"), "CONS is not marked")

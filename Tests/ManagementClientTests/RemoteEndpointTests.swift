@@ -315,6 +315,27 @@ import Testing
         #expect(counts.withLock { $0.most } == 2)
     }
 
+    @Test("of two consumers that are listed as single active, the queue decides; those of a deleted queue are left out")
+    func twoSingleActive() async throws {
+        let consumers = ["q", "gone"].map { queue in
+            ["old", "new"].map {
+                #"{"consumer_tag": "\#($0)", "active": true, "activity_status": "single_active", "#
+                    + #""queue": {"vhost": "/", "name": "\#(queue)"}}"#
+            }.joined(separator: ",")
+        }
+        let replies = [
+            "GET /api/consumers": "[\(consumers.joined(separator: ","))]",
+            "GET /api/queues/%2F/q":
+                #"{"vhost": "/", "name": "q", "single_active_consumer_tag": "new", "consumer_details": [\#(consumers[0])]}"#,
+        ]
+        try await withEndpoint({ replies[$0.line].map { .json($0) } ?? .json("{}", status: 404) }) { endpoint, _ in
+            let listed = try await endpoint.consumers(vhost: nil)
+            #expect(
+                listed.map(\.activityStatus) == ["waiting", "single_active"] && listed.map(\.active) == [false, true])
+            #expect(try await endpoint.queue(vhost: "/", name: "q").consumerDetails == listed)
+        }
+    }
+
     @Test("pages, order and filter go to the server, names and vhosts percent-encoded")
     func queueRequests() async throws {
         let page =

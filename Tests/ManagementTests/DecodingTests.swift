@@ -59,6 +59,28 @@ import Testing
         #expect(queue.messageStats?.confirm == nil, "RabbitMQ has no confirms per queue")
     }
 
+    @Test("the words and numbers that RabbitMQ writes in place of nothing become not provided")
+    func placeholders() throws {
+        let shovel = try decode(
+            ChannelDetails.self, #"{"name": "<a.1.2.0> (1)", "peer_host": "undefined", "user": "none", "number": 1}"#)
+        #expect(shovel == ChannelDetails(name: "<a.1.2.0> (1)", number: 1))
+        let mqtt = try decode(ChannelDetails.self, #"{"name": "", "number": 0, "peer_host": "h", "user": "none"}"#)
+        #expect(mqtt == ChannelDetails(user: "none", peerHost: "h"), "a client's user may have any name")
+        let connection = try decode(
+            ConnectionInfo.self,
+            #"{"name": "c", "protocol": "MQTT 3-1-1", "auth_mechanism": "none", "channel_max": 0, "frame_max": 0}"#)
+        #expect(connection.authMechanism == nil && connection.channelMax == nil && connection.frameMax == nil)
+        #expect(try decode(NodeInfo.self, #"{"name": "n", "sockets_used": 0, "sockets_total": 0}"#).socketsUsed == nil)
+        let member = try decode(
+            ReplicaStatus.self,
+            #"{"Node Name": "n", "Raft State": "noproc", "Membership": "unknown", "Snapshot Index": -1}"#)
+        #expect(!member.isUp && member.membership == nil && member.snapshotIndex == nil)
+        let queue = try decode(
+            QueueInfo.self,
+            #"{"vhost": "/", "name": "undefined", "type": "MQTT QoS 0", "consumers": 0, "consumer_utilisation": 0}"#)
+        #expect(queue.name == "undefined" && queue.type == QueueInfo.mqttQoS0Type && queue.consumerUtilisation == nil)
+    }
+
     @Test("a page without statistics has depths and no rates")
     func pageWithoutStatistics() throws {
         let queue = try #require(try decode(Page<QueueInfo>.self, CapturedReplies.pageWithoutStatistics).items.first)

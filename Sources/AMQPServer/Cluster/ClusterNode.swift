@@ -13,6 +13,8 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
         enum Phase: Sendable { case dead, running, paused }
 
         var phase = Phase.dead
+        /// Whether a dead node was shut down in order.
+        var wasStopped = false
         var isServing = false
         var isInMinority = false
         /// Whether all its AMQP ports are open.
@@ -144,7 +146,7 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
         await onLoop(leavesPause: true) { [self] in
             listen(for: nil)
             let files = driver?.crash()
-            ended()
+            ended(inOrder: false)
             return files
         }
     }
@@ -157,17 +159,17 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
         await onLoop { [self] in
             driver?.beforeTick = nil
             driver?.afterTick = nil
-            ended()
+            ended(inOrder: true)
         }
     }
 
-    private func ended() {
+    private func ended(inOrder: Bool) {
         driver = nil
         deliveryAlarm?.cancel()
         update { view in
             let failure = view.listenFailure
             view = View()
-            view.listenFailure = failure
+            (view.listenFailure, view.wasStopped) = (failure, inOrder)
         }
         asks.giveUp()
     }

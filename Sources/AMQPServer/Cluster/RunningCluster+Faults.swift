@@ -110,7 +110,7 @@ extension ClusterNode.View {
     /// The state as users see it.
     var fault: FaultState.State {
         switch phase {
-        case .dead: .crashed
+        case .dead: wasStopped ? .stopped : .crashed
         case .paused: .paused
         case .running: isServing ? .running : isInMinority ? .minority : .starting
         }

@@ -96,22 +96,8 @@ struct PolicyBook {
 }
 
 extension PolicyInfo {
-    /// Settings that some types of queues lack, with the types that have them. A policy with such a setting does not apply
-    /// to the other types at all (RabbitMQ, `rabbit_queue_type:is_policy_applicable`).
-    private static let types: [String: Set<String>] = [
-        "ha-mode": ["classic"], "ha-sync-mode": ["classic"], "ha-promote-on-failure": ["classic"],
-        "ha-promote-on-shutdown": ["classic"], "queue-mode": ["classic"], "max-priority": ["classic"],
-        "queue-master-locator": ["classic"], "delivery-limit": ["quorum"], "dead-letter-strategy": ["quorum"],
-        "target-group-size": ["quorum"], "max-age": ["stream"], "stream-max-segment-size-bytes": ["stream"],
-        "initial-cluster-size": ["stream"], "expires": ["classic", "quorum"], "message-ttl": ["classic", "quorum"],
-        "dead-letter-exchange": ["classic", "quorum"], "max-length": ["classic", "quorum"],
-        "overflow": ["classic", "quorum"],
-    ]
-
     /// Whether it is for queues of a type, or with nil for exchanges.
     fileprivate func isFor(_ queueType: String?) -> Bool {
-        guard let queueType else { return ["all", "exchanges"].contains(appliesTo) }
-        return ["all", "queues", "\(queueType)_queues", "\(queueType)s"].contains(appliesTo)
-            && definition.keys.allSatisfy { Self.types[$0]?.contains(queueType) ?? true }
+        targets(queueType) && queueType.map { settings(lackedBy: $0).isEmpty } != false
     }
 }

@@ -12,15 +12,7 @@ final class QueueFacts {
     let kind: Kind
     /// The settings of its policies.
     let policy: [String: JSONValue]
-    /// Milliseconds that a message may wait, and that the queue may be unused.
-    private(set) var messageTTL: Int?
-    private(set) var expires: Int?
-    private(set) var maxLength: Int?
-    private(set) var maxBytes: Int?
-    /// Nil unless an argument or a policy names it.
-    private(set) var overflow: String?
-    private(set) var deadLetterExchange: String?
-    private(set) var deadLetterKey: String?
+    private let rules: QueueRules
     /// Nil for no limit.
     private(set) var deliveryLimit: Int?
 
@@ -29,11 +21,17 @@ final class QueueFacts {
     var isDurable: Bool { info.durable != false }
     /// Whether it is declared to end with its consumers. Its author does not expect messages to stay.
     var isTemporary: Bool { !isDurable && (info.autoDelete == true || expires != nil) }
-    var limitsLength: Bool { maxLength != nil || maxBytes != nil }
-    /// A quorum queue takes `reject-publish-dlx` for `drop-head`.
-    var refusesWhenFull: Bool { overflow == "reject-publish" || overflow == "reject-publish-dlx" && kind == .classic }
-    var dropsHead: Bool { limitsLength && !refusesWhenFull }
-    var wantsAtLeastOnce: Bool { kind == .quorum && text("dead-letter-strategy") == "at-least-once" }
+    var messageTTL: Int? { rules.messageTTL }
+    var expires: Int? { rules.expires }
+    var maxLength: Int? { rules.maxLength }
+    var maxBytes: Int? { rules.maxBytes }
+    var overflow: String? { rules.overflow }
+    var deadLetterExchange: String? { rules.deadLetterExchange }
+    var deadLetterKey: String? { rules.deadLetterKey }
+    var limitsLength: Bool { rules.limitsLength }
+    var refusesWhenFull: Bool { rules.refusesWhenFull }
+    var dropsHead: Bool { rules.dropsHead }
+    var wantsAtLeastOnce: Bool { rules.wantsAtLeastOnce }
     /// Whether it keeps dead letters until their queues confirm them (RabbitMQ, "Quorum Queues": dead lettering).
     var keepsDeadLetters: Bool { wantsAtLeastOnce && refusesWhenFull }
 
@@ -44,17 +42,11 @@ final class QueueFacts {
         let type = broker.product == .lavinMQ && info.type == "quorum" ? nil : info.type
         guard info.exclusive != true, let kind = Kind(rawValue: type ?? "classic") else { return nil }
         (self.info, self.kind, policy) = (info, kind, policies.definition(of: info))
-        guard kind != .stream else { return }
-        (messageTTL, expires) = (number("message-ttl"), number("expires"))
-        (maxLength, maxBytes) = (number("max-length"), number("max-length-bytes"))
-        // Only here the policy wins over the argument (RabbitMQ, `rabbit_quorum_queue`).
-        overflow = (kind == .quorum ? policy["overflow"]?.stringValue : nil) ?? text("overflow")
-        (deadLetterExchange, deadLetterKey) = (text("dead-letter-exchange"), text("dead-letter-routing-key"))
-        guard kind == .quorum || broker.product == .lavinMQ else { return }
-        let limits = numbers("delivery-limit")
+        rules = QueueRules(type: kind.rawValue, arguments: info.arguments, policy: policy)
+        guard kind == .quorum || kind == .classic && broker.product == .lavinMQ else { return }
+        let limit = rules["delivery-limit"]?.integerValue ?? (broker.isRabbitMQ4 ? Self.defaultDeliveryLimit : -1)
         // A negative number means no limit.
-        deliveryLimit =
-            limits.filter { $0 >= 0 }.min() ?? (limits.isEmpty && broker.isRabbitMQ4 ? Self.defaultDeliveryLimit : nil)
+        deliveryLimit = limit < 0 ? nil : limit
     }
 
     /// Whether the declaration has a setting, so that no policy can change it.
@@ -62,15 +54,6 @@ final class QueueFacts {
 
     /// Whether an argument or a policy has a setting.
     func has(_ setting: String) -> Bool { declares(setting) || policy[setting] != nil }
-
-    private func numbers(_ setting: String) -> [Int] {
-        [info.arguments["x-" + setting]?.integerValue, policy[setting]?.integerValue].compactMap { $0 }
-    }
-
-    /// Of argument and policy the smaller number counts (RabbitMQ, "Policies").
-    private func number(_ setting: String) -> Int? { numbers(setting).min() }
-
-    private func text(_ setting: String) -> String? { (info.arguments["x-" + setting] ?? policy[setting])?.stringValue }
 }
 
 extension EndpointCapabilities {

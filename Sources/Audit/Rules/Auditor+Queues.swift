@@ -18,7 +18,8 @@ extension Auditor {
         var found: [Finding] = []
         // RabbitMQ keeps `messages` and `messages_persistent` in different tables, which may differ in age. These two are
         // in the same one.
-        if queue.kind == .classic, let all = queue.info.messageBytes, let kept = queue.info.messageBytesPersistent,
+        if queue.kind == .classic, !collectsLog(queue), let all = queue.info.messageBytes,
+            let kept = queue.info.messageBytesPersistent,
             all > kept, kept >= 0
         {
             found.append(
@@ -36,7 +37,8 @@ extension Auditor {
                     loss: "The queue is durable, but deleted with all its messages when its last consumer leaves.",
                     remedy: "Declare it anew without auto-delete."))
         }
-        if let expires = queue.expires {
+        // The MQTT plugin sets the expiry: it is the end of the client's session.
+        if let expires = queue.expires, queue.info.mqttClient == nil {
             found.append(
                 finding(
                     .queueExpiry, .note, queue,
@@ -48,9 +50,15 @@ extension Auditor {
         return found
     }
 
+    /// Whether the queue gets only the broker's log. The broker publishes it as transient messages and without confirms,
+    /// and the log never ends, so a limit is right.
+    private func collectsLog(_ queue: QueueFacts) -> Bool {
+        routing.sources[queue.id]?.allSatisfy { $0.source == ExchangeInfo.logName } == true
+    }
+
     /// Messages that a queue without a dead-letter exchange drops.
     func limits(of queue: QueueFacts, holdsDeadLetters: Bool) -> [Finding] {
-        guard queue.deadLetterExchange == nil, !queue.isTemporary else { return [] }
+        guard queue.deadLetterExchange == nil, !queue.isTemporary, !collectsLog(queue) else { return [] }
         var found: [Finding] = []
         if queue.dropsHead {
             let limit = [queue.maxLength?.counting("message"), queue.maxBytes?.counting("byte")].compactMap { $0 }

@@ -108,6 +108,7 @@ public struct ConsoleState: Sendable {
         theme = settings.themes.themes[0]
         pageRequest = settings.queues
         now = monitor.time
+        self.monitor.lossyQueues = settings.context?.lossyQueues ?? []
         self.monitor[DrillBoard.list] = Sample(value: drills.entries)
         for panel in Panel.all { self[panel].update(self.monitor, preview: nil, frozen: false) }
         tour = settings.hasTour ? .queues : nil

@@ -8,6 +8,8 @@ extension ConsoleState {
 
     /// Stores a new state of the monitor. If an earlier state is on the screen, it stays there.
     mutating func take(_ state: MonitorState) {
+        var state = state
+        state.lossyQueues = settings.context?.lossyQueues ?? []
         let endpoint = (past.present ?? monitor).endpoint
         past.record(state)
         if past.shownTime == nil {

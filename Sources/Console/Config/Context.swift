@@ -34,6 +34,8 @@ public struct Context: Hashable, Sendable {
     public var theme: String?
     /// How often to refresh.
     public var refresh: Duration?
+    /// The names of the queues that are meant to lose messages; `*` stands for any text.
+    public var lossyQueues: [String] = []
 }
 
 /// The colour that marks a context. The theme decides how it looks.

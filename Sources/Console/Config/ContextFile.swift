@@ -22,6 +22,7 @@ import Yams
 ///     insecure: false     # true sends the password over plain HTTP to another machine
 ///     theme: high-contrast
 ///     refresh: 5          # seconds
+///     lossy_queues: [prices, "metrics.*"]   # their dropped, expired and refused messages are no problem
 /// ```
 ///
 /// Beside `contexts` there may be `notify` (``Notify``). Only the address is required.
@@ -40,7 +41,7 @@ public struct ContextFile: Sendable {
     private static let fields = [
         "url", "urls", "amqp", "user", "password", "password_file", "password_command", "password_env", "vhost",
         "token_file", "token_command", "token_env", "cacertfile", "certfile", "keyfile", "color",
-        "metrics", "read_only", "locked", "insecure", "theme", "refresh",
+        "metrics", "read_only", "locked", "insecure", "theme", "refresh", "lossy_queues",
     ]
 
     /// The user's contexts: those of a file, by default of `$XDG_CONFIG_HOME/warren/config.yaml`; none if that default
@@ -131,7 +132,7 @@ private struct ContextReader {
             isReadOnly: try yaml.flag(given["read_only"], at: path + ".read_only"),
             isLocked: given["locked"] == nil ? nil : try yaml.flag(given["locked"], at: path + ".locked"),
             isInsecure: try yaml.flag(given["insecure"], at: path + ".insecure"), theme: try text("theme"),
-            refresh: try refresh())
+            refresh: try refresh(), lossyQueues: try lossyQueues())
     }
 
     private func text(_ field: String) throws(FileError) -> String? {
@@ -241,6 +242,14 @@ private struct ContextReader {
             }
             return .plain(text)
         }
+    }
+
+    private func lossyQueues() throws(FileError) -> [String] {
+        guard let node = given["lossy_queues"] else { return [] }
+        guard let texts = yaml.texts(of: node) else {
+            throw yaml.error(node, path + ".lossy_queues", "the name of a queue or a list of them is expected")
+        }
+        return texts.map(\.text)
     }
 
     private func refresh() throws(FileError) -> Duration? {

@@ -1,3 +1,4 @@
+import Management
 import Terminal
 
 /// How the console names a broker that it can switch to.
@@ -12,11 +13,14 @@ public struct ContextLabel: Hashable, Sendable {
     public var isConfigured = false
     /// Whether the configuration refuses every change of it.
     public var isReadOnly = false
+    /// The names of the queues that are meant to lose messages.
+    var lossyQueues: [Glob] = []
 
     /// The label of a context of the configuration.
     public init(_ context: Context) {
         (name, address, color) = (context.name, context.urls.first ?? "", context.color)
         (isConfigured, isReadOnly) = (true, context.isReadOnly)
+        lossyQueues = context.lossyQueues.map { Glob($0) }
     }
 
     /// The label of a broker that the configuration does not name. If one of `others` has the name, it gets a suffix.

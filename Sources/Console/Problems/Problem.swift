@@ -30,9 +30,11 @@ extension Problem {
     /// A line of the overview. A queue whose problem gets worse has a new problem.
     init(_ item: Attention.Item) {
         self.init(
-            key: Key(object: item.opens, kind: item.isStuck ? "stuck" : item.sign + item.role.rawValue),
+            key: Key(
+                object: item.opens, kind: item.isLoss ? "loss" : item.isStuck ? "stuck" : item.sign + item.role.rawValue
+            ),
             text: item.text,
-            isCritical: item.role == .critical, needsHistory: item.isStuck || item.sign == "^")
+            isCritical: item.role == .critical, needsHistory: item.isLoss || item.isStuck || item.sign == "^")
     }
 
     /// The problems of a node. Each alarm is one, because the overview shows only the first.
@@ -40,7 +42,9 @@ extension Problem {
         func problem(_ kind: String, _ text: String) -> Problem {
             Problem(key: Key(object: .node(node.name), kind: kind), text: "\(node.name) \(text).")
         }
-        if node.running == false { return [problem("down", "is down")] }
+        if node.running == false {
+            return [problem("down", node.state == .stopped ? "is stopped for maintenance" : "is down")]
+        }
         return NodeRows.alarms(node).map { alarm in
             alarm == "partition"
                 ? problem(alarm, "cannot reach \(node.partitions.joined(separator: ", "))")

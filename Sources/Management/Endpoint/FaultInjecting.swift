@@ -83,8 +83,17 @@ public struct FaultState: Hashable, Sendable, Codable {
         case starting
         /// It is frozen until `resume`.
         case paused
-        /// It is dead.
+        /// It is dead, and is known to have crashed.
         case crashed
+        /// It does not run or cannot be reached; the cause is unknown.
+        case down
+        /// It runs in maintenance mode: it takes no clients, and its members of quorum queues are stopped.
+        case draining
+        /// It was stopped on purpose: in order, or in maintenance mode.
+        case stopped
+
+        /// Whether its queues without replicas work.
+        public var isServing: Bool { self == .running || self == .draining }
     }
 
     /// A link between two nodes and its faults.

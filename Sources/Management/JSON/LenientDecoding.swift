@@ -25,6 +25,12 @@ extension KeyedDecodingContainer {
         return text?.isEmpty == true ? nil : text
     }
 
+    /// The text under `key`, unless it is one of Erlang's words for nothing. Not for a name that a client chooses: a
+    /// queue or a tag may be called "undefined".
+    func word(_ key: Key) -> String? {
+        text(key).flatMap { ["undefined", "unknown", "none"].contains($0) ? nil : $0 }
+    }
+
     /// The arguments under `key`; none where the broker gives `[]`, `null` or nothing.
     func table(_ key: Key) -> [String: JSONValue] {
         lenient(key) ?? [:]

@@ -63,7 +63,6 @@ public struct ChannelInfo: Hashable, Sendable, Codable {
         name = try container.decode(String.self, forKey: .name)
         number = container.count(.number)
         vhost = container.text(.vhost)
-        user = container.text(.user)
         node = container.text(.node)
         state = container.text(.state)
         confirm = container.lenient(.confirm)
@@ -78,6 +77,8 @@ public struct ChannelInfo: Hashable, Sendable, Codable {
         idleSince = container.text(.idleSince)
         messageStats = container.lenient(.messageStats)
         connectionDetails = container.lenient(.connectionDetails)
+        // A shovel or a federation link inside the broker has no address, and the user "none".
+        user = connectionDetails?.peerHost == nil ? container.word(.user) : container.text(.user)
         consumerDetails = container.lenient(.consumerDetails)
     }
 }

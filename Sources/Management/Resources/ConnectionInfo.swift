@@ -49,6 +49,9 @@ public struct ConnectionInfo: Hashable, Sendable, Codable {
     /// The properties that the client sent when it connected.
     public var clientProperties: [String: JSONValue]
 
+    /// Whether its client speaks MQTT, also over WebSocket.
+    public var isMQTT: Bool { `protocol`?.contains("MQTT") == true }
+
     /// A connection of which only the name is known.
     public init(name: String) {
         self.name = name
@@ -76,17 +79,18 @@ public struct ConnectionInfo: Hashable, Sendable, Codable {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         name = try container.decode(String.self, forKey: .name)
         vhost = container.text(.vhost)
-        user = container.text(.user)
         node = container.text(.node)
         state = container.text(.state)
         `protocol` = container.text(.protocol)
-        authMechanism = container.text(.authMechanism)
+        authMechanism = container.word(.authMechanism)
         ssl = container.lenient(.ssl)
         sslProtocol = container.text(.sslProtocol)
         peerCertSubject = container.text(.peerCertSubject)
         peerCertIssuer = container.text(.peerCertIssuer)
         peerCertValidity = container.text(.peerCertValidity)
-        peerHost = container.text(.peerHost)
+        peerHost = container.word(.peerHost)
+        // A shovel or a federation link inside the broker has no address, and the user "none".
+        user = peerHost == nil ? container.word(.user) : container.text(.user)
         peerPort = container.count(.peerPort)
         channels = container.count(.channels)
         channelMax = container.count(.channelMax)
@@ -95,6 +99,8 @@ public struct ConnectionInfo: Hashable, Sendable, Codable {
         connectedAt = container.count(.connectedAt)
         sendPending = container.count(.sendPending)
         clientProperties = container.table(.clientProperties)
+        // MQTT has neither channels nor frames. In AMQP a 0 means no limit.
+        if isMQTT { (channelMax, frameMax) = (nil, nil) }
         let counters = try decoder.container(keyedBy: FieldName.self)
         received = counters.measured("recv_oct")
         sent = counters.measured("send_oct")

@@ -50,6 +50,20 @@ public struct ConsumerInfo: Hashable, Sendable, Codable {
     }
 }
 
+extension ConsumerInfo {
+    /// Whether the broker lists it as the single active consumer of its queue.
+    public var isSingleActive: Bool { activityStatus == "single_active" }
+
+    /// The consumer as waiting, if its queue names another one as active. RabbitMQ 4.3 can go on listing a single active
+    /// consumer that was replaced.
+    public func corrected(activeTag: String?) -> ConsumerInfo {
+        guard isSingleActive, let activeTag, activeTag != consumerTag else { return self }
+        var waiting = self
+        (waiting.active, waiting.activityStatus) = (false, "waiting")
+        return waiting
+    }
+}
+
 /// Which channel a consumer is on (`channel_details`).
 public struct ChannelDetails: Hashable, Sendable, Codable {
     /// "HOST:PORT -> HOST:PORT (NUMBER)".
@@ -94,11 +108,13 @@ public struct ChannelDetails: Hashable, Sendable, Codable {
     public init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         name = container.text(.name)
-        number = container.count(.number)
+        // A client without channels, as over MQTT, has the number 0.
+        number = container.count(.number).flatMap { $0 == 0 ? nil : $0 }
         connectionName = container.text(.connectionName)
-        user = container.text(.user)
-        node = container.text(.node)
-        peerHost = container.text(.peerHost)
+        node = container.word(.node)
+        peerHost = container.word(.peerHost)
+        // A shovel or a federation link inside the broker has no address, and the user "none".
+        user = peerHost == nil ? container.word(.user) : container.text(.user)
         peerPort = container.count(.peerPort)
     }
 }

@@ -76,3 +76,8 @@ public struct ExchangeInfo: Hashable, Sendable, Codable {
         }
     }
 }
+
+extension ExchangeInfo {
+    /// The exchange to which RabbitMQ publishes its log, with `log.exchange = true`.
+    public static let logName = "amq.rabbitmq.log"
+}

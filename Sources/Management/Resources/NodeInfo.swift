@@ -81,6 +81,8 @@ public struct NodeInfo: Hashable, Sendable, Codable {
         fdTotal = container.count(.fdTotal)
         socketsUsed = container.count(.socketsUsed)
         socketsTotal = container.count(.socketsTotal)
+        // RabbitMQ 4 no longer counts sockets, and writes 0 for both.
+        if socketsUsed == 0, socketsTotal == 0 { (socketsUsed, socketsTotal) = (nil, nil) }
         processID = container.text(.processID)
         runQueue = container.count(.runQueue)
         processors = container.count(.processors)

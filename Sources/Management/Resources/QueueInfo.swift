@@ -88,6 +88,8 @@ public struct QueueInfo: Hashable, Sendable, Codable {
     /// The ready messages of a quorum queue by their priority, without the returned ones.
     public var messagesByPriority: [String: Int]?
 
+    /// The tag of the one consumer that gets deliveries, in a queue with `x-single-active-consumer`.
+    public var singleActiveConsumerTag: String?
     /// Its consumers, given with the single queue only.
     public var consumerDetails: [ConsumerInfo]?
 
@@ -128,6 +130,7 @@ public struct QueueInfo: Hashable, Sendable, Codable {
         case idleSince = "idle_since"
         case mirrors = "slave_nodes"
         case synchronisedMirrors = "synchronised_slave_nodes"
+        case singleActiveConsumerTag = "single_active_consumer_tag"
         case consumerDetails = "consumer_details"
     }
 
@@ -138,13 +141,15 @@ public struct QueueInfo: Hashable, Sendable, Codable {
         name = try container.decode(String.self, forKey: .name)
         arguments = container.table(.arguments)
         type = container.text(.type) ?? arguments["x-queue-type"]?.stringValue
+        // The list without statistics has another name for this type.
+        if type == "MQTT QoS 0" { type = Self.mqttQoS0Type }
         durable = container.lenient(.durable)
         autoDelete = container.lenient(.autoDelete)
         exclusive = container.lenient(.exclusive)
         policy = container.text(.policy)
         operatorPolicy = container.text(.operatorPolicy)
         effectivePolicyDefinition = container.lenient(.effectivePolicyDefinition)
-        node = container.text(.node)
+        node = container.word(.node)
         state = container.text(.state)
         messages = container.count(.messages)
         messagesReady = container.count(.messagesReady)
@@ -158,7 +163,8 @@ public struct QueueInfo: Hashable, Sendable, Codable {
         messagesUnacknowledgedDetails = container.lenient(.messagesUnacknowledgedDetails)
         consumers = container.count(.consumers)
         memory = container.count(.memory)
-        consumerUtilisation = container.lenient(.consumerUtilisation)
+        // Without a consumer RabbitMQ writes 0, which reads as consumers that are always busy.
+        consumerUtilisation = consumers == 0 ? nil : container.lenient(.consumerUtilisation)
         messageStats = container.lenient(.messageStats)
         idleSince = container.text(.idleSince)
         deliveryLimit = container.count(.deliveryLimit) ?? (container.text(.deliveryLimit) == "unlimited" ? -1 : nil)
@@ -168,11 +174,13 @@ public struct QueueInfo: Hashable, Sendable, Codable {
         messagesReturned = container.count(.messagesReturned)
         messagesDeadLettered = container.count(.messagesDeadLettered)
         messagesByPriority = container.lenient(.messagesByPriority)
-        leader = container.text(.leader)
+        leader = container.word(.leader)
         members = container.lenient(.members)
         online = container.lenient(.online)
         mirrors = container.lenient(.mirrors)
         synchronisedMirrors = container.lenient(.synchronisedMirrors)
+        singleActiveConsumerTag = container.text(.singleActiveConsumerTag)
         consumerDetails = container.lenient(.consumerDetails)
+        consumerDetails = consumerDetails?.map { $0.corrected(activeTag: singleActiveConsumerTag) }
     }
 }

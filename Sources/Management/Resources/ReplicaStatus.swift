@@ -20,6 +20,9 @@ public struct ReplicaStatus: Hashable, Sendable, Codable {
     /// The last entry that is in its snapshot.
     public var snapshotIndex: Int?
 
+    /// Whether the member runs and answers. The stopped member of a drained node still has the figures of its log.
+    public var isUp: Bool { !["noproc", "noconnection", "nodedown", "timeout", "unknown"].contains(state) }
+
     /// A member of which only the node is known.
     public init(node: String) { self.node = node }
 
@@ -40,12 +43,13 @@ public struct ReplicaStatus: Hashable, Sendable, Codable {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         node = try container.decode(String.self, forKey: .node)
         state = container.text(.state)
-        membership = container.text(.membership)
+        membership = container.word(.membership)
         term = container.count(.term)
         lastLogIndex = container.count(.lastLogIndex)
         lastWritten = container.count(.lastWritten)
         commitIndex = container.count(.commitIndex)
         lastApplied = container.count(.lastApplied)
-        snapshotIndex = container.count(.snapshotIndex)
+        // RabbitMQ writes -1 before the first snapshot.
+        snapshotIndex = container.count(.snapshotIndex).flatMap { $0 < 0 ? nil : $0 }
     }
 }

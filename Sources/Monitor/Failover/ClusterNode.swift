@@ -1,11 +1,9 @@
-internal import Management
+public import Management
 
 /// A node with its state, combined from the node list and the injected faults.
 public struct ClusterNode: Hashable, Sendable {
-    /// The state of a node. Without fault injection only `running`, `down` and `draining` occur.
-    public enum State: String, Hashable, Sendable {
-        case running, minority, starting, paused, crashed, down, draining
-    }
+    /// The state of a node.
+    public typealias State = FaultState.State
 
     /// Its name.
     public var name: String
@@ -13,7 +11,15 @@ public struct ClusterNode: Hashable, Sendable {
     public var state: State
 
     /// Whether it serves clients.
-    public var isServing: Bool { state == .running || state == .draining }
+    public var isServing: Bool { state.isServing }
+}
+
+extension NodeInfo {
+    /// Its state as far as the node list tells. RabbitMQ still lists a node as being drained after it has stopped.
+    public var state: ClusterNode.State {
+        if beingDrained == true { return running == false ? .stopped : .draining }
+        return running == false ? .down : .running
+    }
 }
 
 extension MonitorState {
@@ -23,13 +29,8 @@ extension MonitorState {
         let faults = injectsFaults ? faults.value?.nodes ?? [] : []
         let names = Set(listed.map(\.name)).union(faults.map(\.name)).sorted()
         return names.map { name in
-            let node = listed.first { $0.name == name }
-            var state: ClusterNode.State = node?.running == false ? .down : .running
-            if node?.beingDrained == true { state = .draining }
-            if let fault = faults.first(where: { $0.name == name }), fault.state != .running || node == nil {
-                state = ClusterNode.State(rawValue: fault.state.rawValue) ?? state
-            }
-            return ClusterNode(name: name, state: state)
+            let fault = faults.first { $0.name == name && $0.state != .running }
+            return ClusterNode(name: name, state: fault?.state ?? listed.first { $0.name == name }?.state ?? .running)
         }
     }
 }

@@ -31,8 +31,11 @@ extension ClusterTimeline.Event {
 }
 
 extension Loss {
+    /// The text of the `nodeDown` event of a node that was drained first.
+    static let maintenanceStop = "stopped for maintenance"
+
     /// Texts of a `nodeDown` event that can follow the node's name.
-    private static let verbs: Set<String> = ["crashed", "lost its power", "paused", "stopped"]
+    private static let verbs: Set<String> = ["crashed", "lost its power", "paused", "stopped", maintenanceStop]
 
     /// The verb that follows the subject's name: "crashed", "lost its leader". `state`: the state of the node now.
     public func verb(_ state: FaultState.State?) -> String {
@@ -42,7 +45,7 @@ extension Loss {
             switch state {
             case .crashed: "crashed"
             case .paused: "paused"
-            case .running, .minority, .starting, nil: "went down"
+            case .running, .minority, .starting, .down, .draining, .stopped, nil: "went down"
             }
         case .cut where cause.text.hasSuffix(": slow"): "has a slow link"
         case .cut: cause.text.contains("link") ? "lost a link" : "was cut off"

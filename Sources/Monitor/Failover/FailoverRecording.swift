@@ -38,6 +38,10 @@ public struct FailoverRecording: Hashable, Sendable {
 
         /// Whether several nodes hold its contents.
         public var isReplicated: Bool { type != "classic" || members.count > 1 }
+        /// Whether it has no leader because too few of its members are up.
+        public var isInMinority: Bool {
+            leader == nil && QueueLeadership.isMinority(type: type, online: online, of: members)
+        }
     }
 
     /// The leader of a queue from a time on; nil if it had none.

@@ -53,7 +53,7 @@ public struct FailoverReport: Hashable, Sendable, Codable {
     public init(_ recording: FailoverRecording) {
         let timeline = FailoverTimeline(recording, width: 1)
         loss = timeline.loss?.cause
-        down = recording.nodes.filter { $0.state != .running }.map(\.name)
+        down = recording.nodes.filter { !$0.state.isServing }.map(\.name)
         precisionMilliseconds = recording.precision
         queues = timeline.queues.map { line in
             let word =

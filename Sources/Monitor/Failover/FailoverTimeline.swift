@@ -16,6 +16,8 @@ public struct FailoverTimeline: Hashable, Sendable {
         public var type: String
         /// The leader's node; nil while the queue has no leader.
         public var leader: String?
+        /// Whether it has no leader because too few of its members are up.
+        public var isInMinority: Bool
         /// Confirms in each cell; nil if nothing was recorded.
         public var confirms: [Int?]
         /// How long it confirmed nothing.
@@ -146,7 +148,7 @@ extension FailoverTimeline.QueueLine {
         let now = recording.now
         id = queue.id
         type = queue.type
-        leader = queue.leader
+        (leader, isInMinority) = (queue.leader, queue.isInMinority)
         self.outage = outage
         confirms = (0..<window.count).map { place in
             let time = window.time(of: place)

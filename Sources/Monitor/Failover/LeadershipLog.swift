@@ -51,14 +51,18 @@ struct LeadershipLog: Sendable {
             // The uptime of a node that restarted between two polls begins again at 0.
             let isRestarted = isUp && before.running == true && (node.uptime ?? .max) < (before.uptime ?? 0)
             if before.running == true, !isUp || isRestarted {
-                append(.nodeDown, node.name, poll, since: nodesAt)
+                let isPlanned = node.beingDrained == true || before.beingDrained == true
+                append(.nodeDown, node.name, poll, since: nodesAt, text: isPlanned ? Loss.maintenanceStop : "")
                 lost.insert(node.name)
             }
             if isUp, before.running == false || isRestarted { append(.nodeServing, node.name, poll, since: nodesAt) }
         }
-        for (place, known) in queues.enumerated() {
-            guard let leader = known.queue.leader, lost.contains(leader) else { continue }
-            append(known.queue.isReplicated ? .leaderLost : .unavailable, leader, poll, since: nodesAt, known.queue)
+        let stillDown = lost.intersection(seen.filter { $0.running == false }.map(\.name))
+        for (place, known) in queues.enumerated() where !lost.isEmpty {
+            let queue = known.queue.without(stillDown)
+            queues[place].queue = queue
+            guard let leader = known.queue.leader, lost.contains(leader) || queue.leader == nil else { continue }
+            append(queue.isReplicated ? .leaderLost : .unavailable, leader, poll, since: nodesAt, queue)
             queues[place].queue.leader = nil
             // The next leader may have been elected already.
             queues[place].at = nodesAt ?? poll.from
@@ -133,13 +137,16 @@ struct LeadershipLog: Sendable {
 
     private mutating func append(
         _ kind: ClusterTimeline.Event.Kind, _ node: String, _ poll: Poll, since: Double?,
-        _ queue: QueueLeadership? = nil
+        _ queue: QueueLeadership? = nil, text: String = ""
     ) {
+        let cause = queue.flatMap {
+            $0.isInMinority ? "only \($0.online.count) of \($0.members.count) members up" : nil
+        }
         append(
             ClusterTimeline.Event(
                 at: poll.to, notBefore: min(since ?? poll.from, poll.to), kind: kind, node: node,
                 vhost: queue?.id.vhost,
-                queue: queue?.id.name, term: queue?.term))
+                queue: queue?.id.name, term: queue?.term, text: cause ?? text))
     }
 
     private mutating func append(_ event: ClusterTimeline.Event) {
@@ -152,9 +159,7 @@ struct LeadershipLog: Sendable {
     /// The timeline up to now, with the confirms measured by a probe.
     func timeline(at now: Duration, wallClock: Double, probe: ProbeState?) -> ClusterTimeline {
         var timeline = ClusterTimeline(now: now / .milliseconds(1), wallClock: wallClock, events: events)
-        timeline.nodes = nodes.map {
-            ClusterTimeline.Node(name: $0.name, state: $0.running == false ? .crashed : .running)
-        }
+        timeline.nodes = nodes.map { ClusterTimeline.Node(name: $0.name, state: $0.state) }
         timeline.queues = queues.map(\.queue).map {
             ClusterTimeline.Queue(
                 vhost: $0.id.vhost, name: $0.id.name, type: $0.type, leader: $0.leader, members: $0.members,

@@ -86,10 +86,10 @@ struct LaneHistory {
 
     static func phase(_ state: FaultState.State) -> NodeLane.Phase {
         switch state {
-        case .running: .other
+        case .running, .draining: .other
         case .minority: .minority
         case .starting: .starting
-        case .paused, .crashed: .down
+        case .paused, .crashed, .down, .stopped: .down
         }
     }
 

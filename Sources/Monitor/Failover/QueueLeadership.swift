@@ -36,9 +36,19 @@ public struct QueueLeadership: Hashable, Sendable {
         online = queue.online ?? (queue.isDown ? [] : members)
         if !replicas.isEmpty {
             let leading = replicas.filter { $0.state == "leader" }.max { ($0.term ?? 0) < ($1.term ?? 0) }
-            leader = leading?.node
-            term = leading?.term
+            (leader, term) = (leading?.node, leading?.term)
+            // The queue's own lists are older, and count the stopped member of a drained node as online.
+            (members, online) = (replicas.map(\.node), replicas.filter(\.isUp).map(\.node))
         }
+        // The last leader goes on calling itself the leader, but can confirm nothing.
+        if isInMinority { leader = nil }
+    }
+
+    /// Whether it needs a majority of its members, and fewer are up.
+    var isInMinority: Bool { Self.isMinority(type: type, online: online, of: members) }
+
+    static func isMinority(type: String, online: [String], of members: [String]) -> Bool {
+        ["quorum", "stream"].contains(type) && members.count > 1 && online.count * 2 <= members.count
     }
 
     /// Whether several nodes hold its contents.
@@ -50,6 +60,7 @@ public struct QueueLeadership: Hashable, Sendable {
         var queue = self
         if let leader, down.contains(leader) { queue.leader = nil }
         queue.online.removeAll(where: down.contains)
+        if queue.isInMinority { queue.leader = nil }
         return queue
     }
 

@@ -8,6 +8,8 @@ public struct StillSafe: Sendable {
     public var total: Int
     /// Queues that cannot serve clients: their only node, or too many of their members, are down.
     public var stopped: [String]
+    /// Those of the stopped queues that have lost their majority.
+    public var inMinority: [String]
     /// Replicated queues that one more failure would stop.
     public var next: [String]
     /// Queues without replicas, each with its node.
@@ -21,9 +23,10 @@ public struct StillSafe: Sendable {
     /// Evaluates a recording.
     public init(_ recording: FailoverRecording) {
         total = recording.nodes.count
-        let serving = recording.nodes.filter { $0.state == .running }.map(\.name)
+        let serving = recording.nodes.filter(\.state.isServing).map(\.name)
         up = serving.count
         stopped = []
+        inMinority = recording.queues.filter(\.isInMinority).map(\.id.name)
         next = []
         alone = []
         lost = recording.clients?.lost
@@ -64,6 +67,10 @@ public struct StillSafe: Sendable {
         guard hasMajority else {
             return "\(up) of \(total) is not a majority: quorum queues and declarations are stopped"
                 + (Self.ending(lost: lost) ?? "; confirmed messages are kept.")
+        }
+        guard inMinority.isEmpty else {
+            return "\(up) of \(total) nodes are up, but too few members of \(Self.list(inMinority)): no confirms until "
+                + "a majority is back."
         }
         var sentence = isFull ? "Still safe: \(up) of \(total) is a majority." : "Still safe."
         if isFull, !stopped.isEmpty { sentence += " Stopped: \(Self.list(stopped))." }

@@ -143,7 +143,7 @@ private struct QueueHistory: Sendable {
     mutating func record(countsOf sample: QueueInfo, at time: Duration) {
         var point = QueuePoint(sample, at: time)
         (point.publish, point.deliver, point.ack, point.hasOnlyCounts) = (nil, nil, nil, true)
-        points.append(point)
+        points.record(point)
         lastSeen = time
     }
 
@@ -164,7 +164,7 @@ private struct QueueHistory: Sendable {
             sample.messageStats = stats
             counters = (time, stats)
         }
-        if asPoint { points.append(QueuePoint(sample, at: time)) }
+        if asPoint { points.record(QueuePoint(sample, at: time)) }
         lastSeen = time
         return sample
     }

@@ -50,8 +50,12 @@ public struct QueuePoint: Hashable, Sendable {
     public var deliver: Double?
     /// Acknowledgements per second.
     public var ack: Double?
+    /// The change of `ready` per second, as the broker reports it.
+    public var readyGrowth: Double?
     /// Whether the rates were not requested, because the queue was off the screen (see ``CountedQueues``).
     public var hasOnlyCounts = false
+    /// The ``Ring/lastAckTime`` of the points before it. That time may be older than every point that is still kept.
+    var lastAckTime: Duration?
 
     init(_ queue: QueueInfo, at time: Duration) {
         self.time = time
@@ -60,5 +64,21 @@ public struct QueuePoint: Hashable, Sendable {
         publish = queue.messageStats?.publish?.rate
         deliver = queue.messageStats?.deliverGet?.rate
         ack = queue.messageStats?.ack?.rate
+        readyGrowth = queue.messagesReadyDetails?.rate
+    }
+}
+
+extension Ring<QueuePoint> {
+    /// When the queue last had an ack or nothing to acknowledge; else when it was first seen. Nil without points.
+    public var lastAckTime: Duration? {
+        last { ($0.ack ?? 0) > 0 || ($0.unacknowledged ?? 0) == 0 }?.time
+            ?? lazy.map { $0.lastAckTime ?? $0.time }.min()
+    }
+
+    /// Adds the newest point, which remembers the last ack.
+    mutating func record(_ point: QueuePoint) {
+        var point = point
+        point.lastAckTime = lastAckTime
+        append(point)
     }
 }

@@ -37,7 +37,8 @@ enum ChannelRows {
             by: channel.messagesUnconfirmed.map(Double.init), finding == .unconfirmed ? .warning : .text)
         row.add(rate: stats?.publish?.rate)
         row.add(
-            channel.confirm == false ? "-" : Figures.rate(stats?.confirm?.rate), by: stats?.confirm?.rate)
+            channel.confirm == false ? "-" : Figures.rate(stats?.confirm?.rate), by: stats?.confirm?.rate,
+            finding == .refused ? .warning : .text)
         row.add(rate: stats?.deliverGet?.rate)
         row.add(rate: stats?.ack?.rate)
         row.add(rate: channel.unroutableRate, finding == .unroutable ? .warning : .text)
@@ -66,7 +67,7 @@ enum ChannelRows {
     }
 
     /// A problem of a channel.
-    enum Finding: Hashable { case full, unconfirmed, unroutable }
+    enum Finding: Hashable { case full, unconfirmed, refused, unroutable }
 
     static func finding(_ channel: ChannelInfo) -> Finding? {
         let stats = channel.messageStats
@@ -76,8 +77,10 @@ enum ChannelRows {
         {
             return .full
         }
+        if channel.refusedRate != nil { return .refused }
+        // A publisher that waits for its confirms publishes nothing meanwhile.
         if (channel.messagesUnconfirmed ?? 0) > 0, (stats?.confirm?.rate ?? 0) == 0, channel.confirm == true,
-            (stats?.publish?.rate ?? 0) > 0
+            stats?.publish?.rate != nil
         {
             return .unconfirmed
         }
@@ -91,6 +94,8 @@ enum ChannelRows {
                 "prefetch is full, no acks arrive. Blocked until the client acks or disconnects."
         case .unconfirmed?:
             return "\(Figures.count(channel.messagesUnconfirmed)) publishes are unconfirmed, and no confirms arrive."
+        case .refused?:
+            return "about \(Figures.rate(channel.refusedRate))/s of its publishes are refused: a queue is full or down."
         case .unroutable?:
             let isReturned = (channel.messageStats?.dropUnroutable?.rate ?? 0) == 0
             return "publishes \(Figures.rate(channel.unroutableRate))/s that reach no queue and are "
@@ -107,7 +112,7 @@ enum ChannelRows {
             return
                 "in transactions, \(open) publishes and \(Figures.count(channel.acksUncommitted)) acks not committed."
         }
-        let consumers = channel.consumerCount ?? 0
+        guard let consumers = channel.consumerCount else { return "the broker gives no statistics of it." }
         return consumers == 0
             ? "no consumer." : consumers == 1 ? "1 consumer." : "\(Figures.exact(consumers)) consumers."
     }
@@ -123,6 +128,17 @@ extension MessageStats {
 
 extension ChannelInfo {
     var unroutableRate: Double? { messageStats?.unroutableRate }
+
+    /// Publishes per second that get a nack; nil if there are none to speak of. No broker counts nacks: they are the
+    /// publishes that are neither confirmed nor waiting, by the counters and by the rates.
+    var refusedRate: Double? {
+        guard confirm == true, let publish = messageStats?.publish, let confirms = messageStats?.confirm,
+            let (published, confirmed) = both(publish.rate, confirms.rate),
+            let waiting = messagesUnconfirmed.map(Double.init),
+            Double(publish.value) - Double(confirms.value) > waiting, published - confirmed - waiting > published / 10
+        else { return nil }
+        return published - confirmed
+    }
 }
 
 extension Int {

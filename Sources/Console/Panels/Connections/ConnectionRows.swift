@@ -50,8 +50,11 @@ enum ConnectionRows {
         case "blocking": "will be blocked when it publishes: there is a memory or disk alarm."
         case "flow": "slowed down: it publishes faster than the broker can handle."
         case "closing", "closed": "is being closed."
+        case "running" where connection.isMQTT:
+            "an MQTT client of user \(connection.user ?? Figures.notProvided). Its messages are in no rate."
+        case nil: "user \(connection.user ?? Figures.notProvided); the broker does not tell its state."
         case "running": "\(count(connection.channels)), user \(connection.user ?? Figures.notProvided)."
-        default: "state \(connection.state ?? Figures.notProvided)."
+        case let state?: "state \(state)."
         }
     }
 

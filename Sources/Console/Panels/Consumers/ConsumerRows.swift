@@ -53,6 +53,9 @@ enum ConsumerRows {
         if consumer.info.active == false { return "waiting: another consumer is the single active one." }
         if consumer.info.isLink { return "an AMQP 1.0 link. Its queue's detail shows the client and the credit." }
         if consumer.info.ackRequired == false { return "auto ack: messages in flight are lost if the client dies." }
+        if consumer.info.consumerTag == "mqtt", consumer.info.channelDetails?.name == nil {
+            return "an MQTT subscription. It has no channel; its queue shows what it holds."
+        }
         guard let unacked = consumer.unacked else { return "no statistics for its channel." }
         guard unacked > 0 else { return "nothing unacknowledged on its channel." }
         guard let wait = consumer.ackWait, wait.length >= ListedConsumer.blockedAfter else {

@@ -40,9 +40,12 @@ enum ExchangeRows {
     }
 
     /// Whether messages come in and none reaches a queue. False where the figures do not tell: RabbitMQ counts neither
-    /// direct replies (`amq.rabbitmq.reply-to`) as routed by the default exchange, nor delayed messages by theirs.
+    /// direct replies (`amq.rabbitmq.reply-to`) as routed by the default exchange, nor delayed messages by theirs,
+    /// nor the messages that `x-recent-history` keeps for later bindings.
     static func dropsAll(_ exchange: ExchangeInfo) -> Bool {
-        guard !exchange.name.isEmpty, exchange.type != "x-delayed-message" else { return false }
+        guard !exchange.name.isEmpty, !["x-delayed-message", "x-recent-history"].contains(exchange.type) else {
+            return false
+        }
         return (exchange.publishIn?.rate ?? 0) > 0 && (exchange.publishOut?.rate ?? 0) == 0
     }
 
@@ -53,6 +56,7 @@ enum ExchangeRows {
             case "fanout": "to all bindings and ignores the routing key"
             case "topic": "to bindings whose pattern matches the routing key"
             case "headers": "to bindings whose arguments match the headers"
+            case "x-consistent-hash": "by a hash of the routing key; a binding's key is its weight"
             default: "by the rules of its plugin"
             }
         if exchange.name.isEmpty { return "routes to the queue whose name is the routing key." }

@@ -62,7 +62,7 @@ extension ConsoleState {
         case .paused: return confirm(.inject(.node(name, .resume)))
         case .running, .draining, .minority, .starting:
             return confirm(.inject(.node(name, hasFaultyLink ? .heal : .restart)))
-        case .crashed, .down: return confirm(.inject(.node(name, .restart)))
+        case .crashed, .down, .stopped: return confirm(.inject(.node(name, .restart)))
         }
     }
 

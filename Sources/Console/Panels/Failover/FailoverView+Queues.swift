@@ -133,6 +133,7 @@ extension FailoverView {
     private static func word(
         _ seen: FailoverTimeline.QueueLine, _ timeline: FailoverTimeline
     ) -> (String, ThemeRole) {
+        if seen.isInMinority, seen.outage.isOver { return ("minority", .critical) }
         guard seen.isMeasured else { return FailoverWords.leadership(seen) }
         if timeline.isLive, seen.outage.isOver {
             // Confirms per second, over the time that is shown.

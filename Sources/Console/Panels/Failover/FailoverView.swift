@@ -110,12 +110,16 @@ enum FailoverView {
         guard let first = nodes.first ?? queues.first else { return nil }
         let count = (nodes.isEmpty ? queues : nodes).count
         let subject = count == 1 ? "\(first) is" : "\(first) and \(count - 1) more are"
-        return "\(subject) down since before the console started."
+        let isPlanned = !nodes.isEmpty && state.monitor.clusterNodes.allSatisfy { $0.isServing || $0.state == .stopped }
+        return "\(subject) \(isPlanned ? "stopped" : "down") since before the console started."
     }
 
     /// The text before anything has happened.
     private static func idleText(_ state: ConsoleState) -> String {
         guard !state.monitor.recording.nodes.isEmpty else { return "No data about the cluster yet." }
+        if let node = state.monitor.clusterNodes.first(where: { $0.state == .draining }) {
+            return "\(node.name) is in maintenance: its members of quorum queues are stopped."
+        }
         guard state.monitor.injectsFaults else {
             return "All nodes are up. If a queue loses its leader, this panel shows it."
         }
@@ -126,7 +130,7 @@ enum FailoverView {
 
     private static func drawSafe(_ state: ConsoleState, rows: Range<Int>, _ canvas: inout Canvas) {
         let safe = StillSafe(state.monitor.recording)
-        let role: ThemeRole = safe.total > 1 && !safe.hasMajority ? .critical : .text
+        let role: ThemeRole = safe.total > 1 && !safe.hasMajority || !safe.inMinority.isEmpty ? .critical : .text
         let width = canvas.size.columns - 2
         let whole = TextWidth.wrap(safe.sentence, width, limit: rows.count + 1)
         let lines =

@@ -89,7 +89,9 @@ enum FailoverWords {
     /// The state of a node, for the column at the right.
     static func lane(_ lane: NodeLane, hasFocus: Bool) -> (String, ThemeRole) {
         switch lane.state {
-        case .crashed: return ("down", .critical)
+        case .crashed, .down: return ("down", .critical)
+        case .stopped: return ("stopped", .warning)
+        case .draining: return ("draining", .warning)
         case .paused: return ("paused", .critical)
         case .starting: return ("starting", .warning)
         case .minority: return ("minority", .critical)

@@ -47,7 +47,7 @@ struct FaultMenu: Sendable {
     /// All faults for the node, including those that are not possible now.
     var choices: [Choice] {
         let name = node.name
-        let isDown = node.state == .crashed || node.state == .down
+        let isDown = [.crashed, .down, .stopped].contains(node.state)
         let isPaused = node.state == .paused
         let down = isDown ? "it is down" : nil
         let faultyLinks = links.filter { $0.between.contains(name) && ($0.isCut || $0.slowMilliseconds > 0) }

@@ -52,7 +52,7 @@ struct NodeContext: Hashable, Sendable {
 
     /// The state of a node; nil if it is unknown.
     func state(of node: NodeInfo) -> ClusterNode.State? {
-        states[node.name] ?? node.running.map { $0 ? node.beingDrained == true ? .draining : .running : .down }
+        states[node.name] ?? node.running.map { _ in node.state }
     }
 
     /// The queues that it leads and holds; nil if no queues are loaded.

@@ -5,8 +5,7 @@ extension ObjectDetail {
     init(_ node: NodeInfo, _ context: NodeContext = NodeContext()) {
         self.init()
         let state = context.state(of: node)
-        let isUp = state == nil || state == .running || state == .draining
-        add("state", state?.rawValue, isUp ? .text : .critical)
+        add("state", state?.rawValue, state?.role ?? .text)
         add("maintenance", flag: node.beingDrained)
         add("type", node.type)
         add("up for", node.uptime.map { Figures.age(.milliseconds($0)) })

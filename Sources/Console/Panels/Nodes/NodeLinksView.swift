@@ -15,7 +15,7 @@ enum NodeLinksView {
         let rows = min(layout.firstRow + listed, end)..<end
         guard state.monitor.injectsFaults, let faults = state.monitor.faults.value else { return }
         let names = faults.nodes.map(\.name)
-        let dead = faults.nodes.filter { $0.state == .crashed || $0.state == .paused }.map(\.name)
+        let dead = faults.nodes.filter { [.crashed, .stopped, .paused].contains($0.state) }.map(\.name)
         let width = min(16, (canvas.size.columns - 20) / max(1, names.count))
         guard names.count > 1, names.count <= nodesMax, rows.count >= names.count + 2, width >= 8 else { return }
         let short = state.nodeNames

@@ -6,7 +6,9 @@ import Terminal
 enum NodeRows {
     static let columns: [ObjectColumn] = [
         .name("NODE", 16, "the node's name"),
-        .text("STATE", 8, 0, "running, draining (maintenance), starting, minority, paused, crashed, or down"),
+        .text(
+            "STATE", 8, 0,
+            "running, draining (maintenance), stopped (on purpose), starting, minority, paused, crashed, or down"),
         .figure("LEADERS", 7, 1, "loaded queues that it leads or stores"),
         .figure("FOLLOWERS", 9, 2, "replicated queues in which it is a follower"),
         .figure("MIRRORS", 7, 3, "its mirrors; in sync/all if some are not in sync"),
@@ -31,8 +33,8 @@ enum NodeRows {
         var row = ObjectRow(.node(node.name))
         row.add(text: node.name)
         let state = context.state(of: node)
-        let isFaulty = state.map { $0 != .running && $0 != .draining } ?? false
-        row.add(text: state?.rawValue, isFaulty ? .critical : .text)
+        let role = state?.role ?? .text
+        row.add(text: state?.rawValue, role)
         let roles = context.roles(of: node.name)
         row.add(roles.map { count($0.leaders, context) } ?? Figures.notProvided, by: roles.map { Double($0.leaders) })
         row.add(
@@ -58,7 +60,7 @@ enum NodeRows {
         let alarms = alarms(node)
         row.add(text: alarmText(node), alarms.isEmpty ? .text : .critical)
         row.words = "\(node.name): \(NodeWords.text(node, context))"
-        row.role = isFaulty || !alarms.isEmpty ? .critical : links?.isEmpty == false ? .warning : .dim
+        row.role = !alarms.isEmpty ? .critical : role != .text ? role : links?.isEmpty == false ? .warning : .dim
         return row
     }
 
@@ -97,6 +99,7 @@ enum NodeWords {
         case .minority: return "cannot reach a majority of the nodes: it has closed all client connections."
         case .starting: return "starting: it accepts clients once it has caught up."
         case .down: return "down: its classic queues are unavailable until it is back."
+        case .stopped: return "stopped on purpose: its classic queues are unavailable until it is back."
         case .running, .draining, nil: break
         }
         if let links = context.faultyLinks(of: node.name), !links.isEmpty {
@@ -112,8 +115,21 @@ enum NodeWords {
         if let share = NodeRows.share(node), share > 0.8 {
             return "memory is at \(Figures.percent(share)) % of the limit at which publishers are blocked."
         }
-        if context.state(of: node) == .draining { return "up, in maintenance: it takes no new clients and no leaders." }
+        if context.state(of: node) == .draining {
+            return "in maintenance: it takes no clients, and its quorum members are stopped."
+        }
         return node.hasFigures ? "up, no alarm." : "up; the broker reports no statistics."
+    }
+}
+
+extension ClusterNode.State {
+    /// Its colour. A planned absence is no failure, but the cluster can bear one failure less meanwhile.
+    var role: ThemeRole {
+        switch self {
+        case .running: .text
+        case .draining, .stopped: .warning
+        case .minority, .starting, .paused, .crashed, .down: .critical
+        }
     }
 }
 

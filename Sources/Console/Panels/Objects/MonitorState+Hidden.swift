@@ -30,6 +30,11 @@ extension MonitorState {
     /// The text of an empty list.
     func emptyText(_ panel: Panel) -> String {
         let things = panel.plural
+        if areStatisticsOff, panel.hides == .otherUsers {
+            let count = panel == .connections ? overview.value?.objectTotals.connections : nil
+            let total = count.map { " It counts \(Figures.exact($0)) in all." } ?? ""
+            if count != 0 { return "The broker lists no \(things): its statistics are off.\(total)" }
+        }
         if let owner = ownerOfTotals {
             if panel.hides == .otherUsers {
                 return "User \(owner) has no \(things). The tag 'monitoring' shows those of all users."

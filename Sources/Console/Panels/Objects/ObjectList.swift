@@ -76,7 +76,10 @@ struct ObjectList: Sendable {
             rows = listing.rows(monitor, text)
             listing.arranger.arrange(&rows, &order, monitor)
             // Urgent rows come first, in every sort order.
-            if problemsOnly { rows = rows.filter(\.isUrgent) + rows.filter { $0.isProblem && !$0.isUrgent } }
+            if problemsOnly {
+                let urgent = rows.filter(\.isUrgent).sorted { $0.role == .critical && $1.role != .critical }
+                rows = urgent + rows.filter { $0.isProblem && !$0.isUrgent }
+            }
             // Remove the marks of objects that are no longer listed: otherwise an action would hit objects that the user
             // does not see.
             if !marks.isEmpty { marks.formIntersection(rows.map(\.ref)) }

@@ -6,7 +6,7 @@ extension Panel {
     /// The broker at a glance.
     public static let overview = Panel(
         "overview", tab: "Over", key: "1", summary: "the broker at a glance",
-        resources: [.list(.channels), .list(.exchanges)],
+        resources: [.list(.channels), .list(.exchanges), .list(.logQueues)],
         hides: .otherUsers, vhostPanel: .queues, freshness: overviewFreshness, refusal: { $0.overview.refusal },
         write: writeOverview,
         draw: OverviewView.draw, target: { $0.attentionTarget }, noTarget: "nothing needs attention",

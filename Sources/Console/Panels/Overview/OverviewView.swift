@@ -13,7 +13,7 @@ enum OverviewView {
         top += 1
         let nodes = state.monitor.nodes.value ?? []
         let attention = Attention(state).items
-        let confirms = ConfirmSummary(state.monitor.channels.value)
+        let confirms = ConfirmSummary(state.monitor)
         let nodeRows = min(max(1, nodes.count), max(1, body.count / 4)) + 1
         let attentionRows = attention.isEmpty ? 0 : min(attention.count, max(2, body.count / 5)) + 1
         let chartRows = min(
@@ -25,7 +25,7 @@ enum OverviewView {
         }
         if let confirms, top < body.upperBound {
             canvas.put(
-                TextWidth.cutEnd(confirms.text, canvas.size.columns - 2), confirms.late > 0 ? .warning : .text,
+                TextWidth.cutEnd(confirms.text, canvas.size.columns - 2), confirms.isProblem ? .warning : .text,
                 column: 1, row: top)
             top += 1
         }
@@ -58,10 +58,11 @@ enum OverviewView {
     private static func drawTotals(_ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
         let overview = state.monitor.overview.value
         let objects = overview?.objectTotals
-        let ready = overview?.queueTotals.messagesReady
+        let ready = overview?.queueTotals.messagesReady ?? sum(\.messagesReady, state.monitor)
+        let unacked = overview?.queueTotals.messagesUnacknowledged ?? sum(\.messagesUnacknowledged, state.monitor)
         let figures: [(String, String)] = [
             ("ready", Figures.count(ready?.value) + (ready?.rate.map { " \(Figures.signedRate($0))/s" } ?? "")),
-            ("unacked", Figures.count(overview?.queueTotals.messagesUnacknowledged?.value)),
+            ("unacked", Figures.count(unacked?.value)),
             ("queues", Figures.count(objects?.queues)), ("consumers", Figures.count(objects?.consumers)),
             ("connections", Figures.count(objects?.connections)), ("channels", Figures.count(objects?.channels)),
             ("exchanges", Figures.count(objects?.exchanges)),
@@ -77,6 +78,14 @@ enum OverviewView {
             pen += canvas.put(label, .dim, column: pen, row: row) + 1
             pen += canvas.put(value, state.showsOldFigures ? .stale : .text, column: pen, row: row) + 3
         }
+    }
+
+    /// A total from the list of queues, if that has all of them: without statistics the broker gives no totals.
+    private static func sum(_ figure: KeyPath<QueueInfo, Int?>, _ monitor: MonitorState) -> Measured? {
+        guard monitor.areStatisticsOff, let queues = monitor.queues.value?.items,
+            queues.count == monitor.overview.value?.objectTotals.queues
+        else { return nil }
+        return Measured(queues.compactMap { $0[keyPath: figure] }.reduce(0, &+))
     }
 
     private static func drawChart(_ state: ConsoleState, rows: Range<Int>, _ canvas: inout Canvas) {
@@ -129,7 +138,7 @@ enum OverviewView {
         for (line, node) in nodes.prefix(rows.count - 1).enumerated() {
             let alarms = NodeRows.alarms(node)
             let condition = context.state(of: node)
-            let isBad = condition.map { $0 != .running && $0 != .draining } ?? false || !alarms.isEmpty
+            let role = alarms.isEmpty ? condition?.role ?? .text : .critical
             let leaders = context.roles(of: node.name)?.leaders
             let cells = [
                 node.name, condition?.rawValue ?? Figures.notProvided, memory(node), Figures.bytes(node.diskFree),
@@ -137,7 +146,7 @@ enum OverviewView {
                 NodeRows.alarmText(node),
             ]
             drawNodeLine(
-                cells, name, state.showsOldFigures ? .stale : isBad ? .critical : .text,
+                cells, name, state.showsOldFigures ? .stale : role,
                 row: rows.lowerBound + 1 + line, &canvas)
         }
     }

@@ -61,7 +61,7 @@ private let policyListing = Listing(
 
 private func policyDetail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDetail? {
     let policy = state.monitor.policies.value?.first { $0.ref == ref }
-    return policy.map { ObjectDetail($0, state.monitor.everyQueue.value) }
+    return policy.map { ObjectDetail($0, state.monitor.everyQueue.value, among: state.monitor.policies.value ?? []) }
 }
 
 private func policyRefusal(_ monitor: MonitorState) -> EndpointError? {

@@ -8,22 +8,39 @@ enum PolicyRows {
         .text("PATTERN", 20, 0, "the regular expression for names"),
         .text("APPLIES TO", 10, 3, "queues, exchanges or all"),
         .figure("PRIO", 5, 2, "if several policies match a name, only the highest priority applies"),
-        .figure("QUEUES", 6, 1, "the number of queues to which it applies"),
+        .figure("QUEUES", 6, 1, "the number of queues to which it applies; ! if it loses on others that it matches"),
         .text("DEFINITION", 40, 4, "its settings"),
     ]
 
+    /// Above this product of policies and queues, only the detail of a policy matches its pattern against all names.
+    private static let maxMatches = 20_000
+
     static func rows(_ policies: [PolicyInfo], _ monitor: MonitorState) -> [ObjectRow] {
-        policies.map { row($0, monitor.everyQueue.value, showsVhost: monitor.showsVhost) }
+        let (all, queues) = (monitor.policies.value ?? [], monitor.everyQueue.value)
+        let matched = queues.flatMap { $0.items.count * all.count <= maxMatches ? $0.items : nil } ?? []
+        return policies.map { policy in
+            let surprise = policy.misses(in: matched, among: all).first(where: \.why.isSurprising)
+            var row = row(policy, queues, isMarked: surprise != nil, showsVhost: monitor.showsVhost)
+            if let surprise {
+                row.words = "\(policy.title): matches \(surprise.queue.name), but \(surprise.why.words)."
+                row.role = .warning
+            }
+            return row
+        }
     }
 
-    private static func row(_ policy: PolicyInfo, _ queues: Page<QueueInfo>?, showsVhost: Bool) -> ObjectRow {
+    private static func row(_ policy: PolicyInfo, _ queues: Page<QueueInfo>?, isMarked: Bool, showsVhost: Bool)
+        -> ObjectRow
+    {
         var row = ObjectRow(policy.ref)
         let count = policy.count(in: queues)
         row.add(text: (showsVhost ? "\(policy.vhost) " : "") + policy.title)
         row.add(text: policy.pattern)
         row.add(text: policy.appliesTo)
         row.add(count: policy.priority)
-        row.add(count: count, count == 0 ? .dim : .text)
+        row.add(
+            Figures.count(count) + (isMarked ? "!" : ""), by: count.map(Double.init),
+            isMarked ? .warning : count == 0 ? .dim : .text)
         row.add(text: policy.settings, .dim)
         row.words = "\(policy.title): \(policy.settings); it applies to \(policy.scope(queues))."
         return row
@@ -74,8 +91,8 @@ extension PolicyInfo {
 }
 
 extension ObjectDetail {
-    /// A policy with the queues to which it applies.
-    init(_ policy: PolicyInfo, _ queues: Page<QueueInfo>?) {
+    /// A policy with the queues to which it applies, and those that it only matches.
+    init(_ policy: PolicyInfo, _ queues: Page<QueueInfo>?, among policies: [PolicyInfo]) {
         self.init()
         add("vhost", policy.vhost)
         add("pattern", policy.pattern)
@@ -86,6 +103,12 @@ extension ObjectDetail {
         guard policy.count(in: queues) != nil else { return }
         for queue in (queues?.items ?? []).filter(policy.holds).sorted(by: { $0.name < $1.name }) {
             lines.append(.row(queue.name, .text, Link(opens: .queue(queue.id))))
+        }
+        let misses = policy.misses(in: queues?.items ?? [], among: policies)
+        if !misses.isEmpty { head("MATCHES, BUT DOES NOT APPLY") }
+        for (queue, why) in misses {
+            lines.append(
+                .row("\(queue.name): \(why.words)", why.isSurprising ? .warning : .dim, Link(opens: .queue(queue))))
         }
     }
 }

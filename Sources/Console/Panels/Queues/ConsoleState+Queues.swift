@@ -32,7 +32,9 @@ extension ConsoleState {
     /// Requests the selected queue by itself once the selection rests: only that answer has its consumers.
     mutating func requestSelectedQueue() -> [Effect] {
         // The overview names the client that blocks the first stuck queue.
-        let wanted = panel == .overview ? queues.rows.first(where: \.isUrgent)?.ref.id : targetQueue ?? targetStream
+        let wanted =
+            panel == .overview
+            ? queues.rows.first { $0.queueRow?.isStalled == true }?.ref.id : targetQueue ?? targetStream
         let isResting = wanted == nil || list.opened != nil || now - selectedAt >= Self.restTime
         guard wanted != requestedQueue, isResting else { return [] }
         requestedQueue = wanted
@@ -56,7 +58,7 @@ extension QueueInfo {
     fileprivate mutating func follow(_ replicas: [ReplicaStatus]) {
         guard !replicas.isEmpty else { return }
         members = replicas.map(\.node)
-        online = online?.filter { members?.contains($0) == true }
+        online = online?.filter { node in replicas.contains { $0.node == node && $0.isUp } }
         leader = replicas.first { $0.state == "leader" }?.node ?? leader
     }
 }

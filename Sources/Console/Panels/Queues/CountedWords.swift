@@ -64,6 +64,6 @@ extension QueueRow {
     convenience init(listed queue: QueueInfo, _ monitor: MonitorState, replicas: [ReplicaStatus] = []) {
         self.init(
             queue, seen: monitor.history.queue(queue.id), replicas: replicas,
-            hasOnlyCounts: queue.state == nil && monitor.hasOnlyCounts(of: queue.id))
+            hasOnlyCounts: queue.state == nil && monitor.hasOnlyCounts(of: queue.id), on: monitor)
     }
 }

@@ -13,7 +13,9 @@ struct MemberLag: Hashable, Sendable {
     static func all(_ replicas: [ReplicaStatus]) -> [MemberLag] {
         guard let commit = replicas.first(where: { $0.state == "leader" })?.commitIndex else { return [] }
         return replicas.compactMap { replica in
-            guard let written = replica.lastWritten else { return MemberLag(node: replica.node, entries: nil) }
+            guard replica.isUp, let written = replica.lastWritten else {
+                return MemberLag(node: replica.node, entries: nil)
+            }
             let entries = max(0, commit) - max(0, written)
             return entries >= leastEntries ? MemberLag(node: replica.node, entries: entries) : nil
         }.sorted { $0.entries ?? .max > $1.entries ?? .max }

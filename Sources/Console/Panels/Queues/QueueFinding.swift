@@ -5,6 +5,8 @@ import Monitor
 enum QueueFinding: Hashable, Sendable {
     /// Its state says that it does not serve clients.
     case down(state: String)
+    /// It is full, or its messages expire.
+    case discards(Discard)
     /// Deliveries are unacknowledged and no acks arrive. `limit`: the consumers' prefetch, if known. `consumer`: its
     /// client, if there is only one. `quiet`: how long no ack has been seen.
     case stalled(unacked: Int, limit: Int?, consumer: String?, quiet: Duration)
@@ -18,6 +20,10 @@ enum QueueFinding: Hashable, Sendable {
     case retrying(count: Int)
     /// Messages wait until they expire and are dead-lettered: the queue needs no consumer.
     case delays(Delay)
+    /// Messages wait for an MQTT client that is not connected. `expires`: how long its session lasts without it.
+    case sleeps(client: String, ready: Int, expires: Duration?)
+    /// It collects the broker's log and has no consumer. `isLimited`: it drops old lines.
+    case collectsLog(isLimited: Bool)
     /// More messages are published than consumed. `fullIn`: the time until a declared length limit is reached at this
     /// rate.
     case growing(perSecond: Double, limit: Int?, fullIn: Duration?)
@@ -36,9 +42,11 @@ enum QueueFinding: Hashable, Sendable {
     var severity: Severity {
         switch self {
         case .down: .critical
+        case .discards(let discard): discard.severity
+        case .collectsLog(let isLimited): isLimited ? .notice : .warning
         case .stalled, .noConsumer, .lagging, .deadLetters: .warning
         case .growing(_, _, let fullIn): fullIn.map { $0 < .seconds(600) } == true ? .warning : .notice
-        case .delays, .retrying, .draining, .mirrored: .notice
+        case .delays, .sleeps, .retrying, .draining, .mirrored: .notice
         }
     }
 
@@ -49,34 +57,56 @@ enum QueueFinding: Hashable, Sendable {
     /// The smallest change per second that counts as a trend.
     private static let leastTrend = 0.5
 
-    /// All findings about one queue, the most serious first.
+    /// All findings about one queue, the most serious first. `monitor` tells what surrounds the queue.
     static func all(
-        of queue: QueueInfo, limit: UnackedLimit?, seen points: Ring<QueuePoint>, replicas: [ReplicaStatus] = []
+        of queue: QueueInfo, limit: UnackedLimit?, seen points: Ring<QueuePoint>, replicas: [ReplicaStatus] = [],
+        on monitor: MonitorState? = nil
     ) -> [QueueFinding] {
         // A tail holds its deliveries while the user reads a message.
         if queue.name.hasPrefix(TailOrder.queuePrefix) { return [] }
         var findings: [QueueFinding] = []
         if let state = queue.state, !QueueRow.worksInState(state) { findings.append(.down(state: state)) }
         if let stalled = stalled(queue, limit, points) { findings.append(stalled) }
+        let collectsLog = monitor?[.logQueues].value?.contains(queue.id) == true
+        let isLossy = collectsLog || monitor?.lossyQueues.contains { $0.matches(queue.name) } == true
+        let discard = Discard(queue, seen: points, isIntended: isLossy) { monitor?.missingDeadLetterTarget(of: queue) }
+        if let discard, discard.perSecond != nil { findings.append(.discards(discard)) }
         let lags = MemberLag.all(replicas)
         if !lags.isEmpty { findings.append(.lagging(lags, members: replicas.count)) }
         if queue.hasDeadLetterBacklog, let count = queue.messagesDeadLettered {
             findings.append(.deadLetters(count: count, target: queue.deadLetterTarget))
         }
-        // A queue that had consumers is not a delay queue: its consumers have left.
-        let hadConsumers = points.contains { ($0.deliver ?? 0) > 0 || ($0.ack ?? 0) > 0 }
-        let delay = queue.consumers == 0 && !hadConsumers ? Delay(queue) : nil
-        if let delay {
-            findings.append(.delays(delay))
-        } else if queue.consumers == 0, !queue.isStream, !queue.isCanary, let ready = queue.messagesReady, ready > 0 {
+        let purpose = queue.consumers == 0 ? purpose(queue, points, collectsLog: collectsLog) : nil
+        let rules = QueueRules(queue)
+        let isBuffer = isLossy && (rules.limitsLength || rules.messageTTL != nil)
+        if let purpose {
+            findings.append(purpose)
+        } else if queue.consumers == 0, !queue.isStream, !queue.isCanary, !isBuffer, let ready = queue.messagesReady,
+            ready > 0
+        {
             findings.append(.noConsumer(ready: ready))
         }
-        // A stream keeps messages that were read, and a delay queue keeps them until they expire. So their growth says
-        // nothing about consumers.
-        if !queue.isStream, delay == nil, let trend = trend(queue, points) { findings.append(trend) }
+        if let discard, discard.perSecond == nil { findings.append(.discards(discard)) }
+        // A stream keeps messages that were read, and other queues are meant to keep them. So their growth says nothing
+        // about consumers.
+        if !queue.isStream, purpose == nil, let trend = trend(queue, points, limit: isLossy ? nil : rules.maxLength) {
+            findings.append(trend)
+        }
         if let count = queue.messagesDelayed, count > 0 { findings.append(.retrying(count: count)) }
         if queue.mirrors?.isEmpty == false { findings.append(.mirrored) }
-        return findings
+        return findings.sorted { $0.severity > $1.severity }
+    }
+
+    /// Why a queue is meant to have no consumer now; nil if no reason is known.
+    private static func purpose(_ queue: QueueInfo, _ points: Ring<QueuePoint>, collectsLog: Bool) -> QueueFinding? {
+        let rules = QueueRules(queue)
+        if collectsLog { return .collectsLog(isLimited: rules.limitsLength || rules.messageTTL != nil) }
+        if let client = queue.mqttClient, let ready = queue.messagesReady {
+            return .sleeps(client: client, ready: ready, expires: rules.expires.map { .milliseconds($0) })
+        }
+        // A queue that had consumers is not a delay queue: its consumers have left.
+        let hadConsumers = points.contains { ($0.deliver ?? 0) > 0 || ($0.ack ?? 0) > 0 }
+        return hadConsumers ? nil : Delay(queue).map(QueueFinding.delays)
     }
 
     /// The queue is stalled if the limit is reached and there was no ack for three samples. If the limit is unknown:
@@ -103,14 +133,13 @@ enum QueueFinding: Hashable, Sendable {
         case nil:
             guard (queue.messagesReady ?? 0) > 0, recent.allSatisfy({ ($0.deliver ?? 0) == 0 }) else { return nil }
         }
-        let lastAck = points.last { ($0.ack ?? 0) > 0 || ($0.unacknowledged ?? 0) == 0 } ?? points.first
-        var quiet = Duration.zero
-        if let now = points.last, let lastAck { quiet = now.time - lastAck.time }
-        let consumer = queue.consumerDetails.flatMap { $0.count == 1 ? $0.first?.title : nil }
+        let quiet = both(points.last?.time, points.lastAckTime).map { $0 - $1 } ?? .zero
+        let active = queue.consumerDetails?.filter { $0.active != false }
+        let consumer = active?.count == 1 ? active?.first?.title : nil
         return .stalled(unacked: unacked, limit: known, consumer: consumer, quiet: quiet)
     }
 
-    private static func trend(_ queue: QueueInfo, _ points: Ring<QueuePoint>) -> QueueFinding? {
+    private static func trend(_ queue: QueueInfo, _ points: Ring<QueuePoint>, limit: Int?) -> QueueFinding? {
         // The samples that LavinMQ keeps of a queue have rates, but no counts.
         let recent = points.suffix(trendSamples.upperBound).drop { $0.ready == nil }
         guard recent.count >= trendSamples.lowerBound, let first = recent.first, let last = recent.last,
@@ -122,7 +151,6 @@ enum QueueFinding: Hashable, Sendable {
         let rises = zip(recent, recent.dropFirst()).allSatisfy { ($0.ready ?? 0) <= ($1.ready ?? 0) }
         let falls = zip(recent, recent.dropFirst()).allSatisfy { ($0.ready ?? 0) >= ($1.ready ?? 0) }
         if rises, perSecond >= leastTrend {
-            let limit = queue.arguments["x-max-length"]?.integerValue.flatMap { $0 > 0 ? $0 : nil }
             // Delayed messages and dead letters count toward the limit.
             let fullIn = limit.map { Duration.seconds(max(0, (Double($0) - now - Double(queue.heldBack)) / perSecond)) }
             return .growing(perSecond: perSecond, limit: limit, fullIn: fullIn)
@@ -138,7 +166,16 @@ enum QueueFinding: Hashable, Sendable {
     var sentence: String {
         switch self {
         case .down(let state):
-            return "The queue is \(state): unavailable until its node or a majority of its members is back."
+            return state == "minority"
+                ? "In a minority: unavailable until a majority of its members is back."
+                : "The queue is \(state): unavailable until its node or a majority of its members is back."
+        case .discards(let discard): return discard.sentence
+        case .sleeps(let client, let ready, let expires):
+            let end = expires.map { " Its session ends after \(Figures.age($0)) without it." } ?? ""
+            return "MQTT client \(client) is not connected; its session keeps \(Figures.messages(ready)).\(end)"
+        case .collectsLog(let isLimited):
+            return "Collects the broker's log\(isLimited ? "" : " without a consumer or a limit"). "
+                + "Each request of this console may add a line."
         case .stalled(let unacked, let limit, let consumer, let quiet):
             let held =
                 limit.map { "Prefetch \(Figures.exact($0)) is full" }
@@ -176,22 +213,24 @@ struct Delay: Hashable, Sendable {
 
     /// Nil if the queue is no delay queue.
     init?(_ queue: QueueInfo) {
-        let policy = queue.effectivePolicyDefinition ?? [:]
-        // The shorter time of argument and policy applies (https://www.rabbitmq.com/docs/ttl).
-        let times = [queue.arguments["x-message-ttl"], policy["message-ttl"]].compactMap { $0?.integerValue }
-        let exchange = queue.arguments["x-dead-letter-exchange"] ?? policy["dead-letter-exchange"]
-        guard let time = times.min(), let exchange = exchange?.stringValue, !queue.isStream else { return nil }
+        let rules = QueueRules(queue)
+        guard let time = rules.messageTTL, let exchange = rules.deadLetterExchange else { return nil }
         self.time = .milliseconds(time)
-        let key = queue.arguments["x-dead-letter-routing-key"] ?? policy["dead-letter-routing-key"]
         target =
             exchange.isEmpty
-            ? key?.stringValue.map { "queue \($0)" } ?? "the queue named by their routing key" : "exchange \(exchange)"
+            ? rules.deadLetterKey.map { "queue \($0)" } ?? "the queue named by their routing key"
+            : "exchange \(exchange)"
     }
 }
 
 extension QueueInfo {
     /// Whether it is a stream: its messages stay, read or not.
     var isStream: Bool { type == "stream" }
+
+    /// The count of a stream in words. RabbitMQ, whose streams have members, counts each stored offset as a message too.
+    func streamCount(_ count: Int) -> String {
+        (members == nil || count == 0 ? "" : "up to ") + Figures.messages(count)
+    }
 
     /// Whether it is the probe's queue, which needs no consumer.
     var isCanary: Bool { name.hasPrefix(ProbeReport.canaryPrefix) }

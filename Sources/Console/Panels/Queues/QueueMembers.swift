@@ -49,7 +49,7 @@ struct QueueMembers {
             ["MEMBER", "ROLE", "TERM", "LOG", "WRITTEN", "COMMIT", "APPLIED", "SNAPSHOT"],
             replicas.map { replica in
                 let role = replica.state == "leader" ? "LEADER" : replica.state ?? Figures.notProvided
-                let isOnline = queue.online?.contains(replica.node) ?? true
+                let isOnline = replica.isUp && queue.online?.contains(replica.node) ?? true
                 let isBehind = lagging.contains(replica.node)
                 let figures = [
                     replica.term, replica.lastLogIndex, replica.lastWritten, replica.commitIndex, replica.lastApplied,

@@ -86,10 +86,8 @@ extension QueueInfo {
         return count > 32 || messagesDetails?.rate ?? 0 == 0
     }
 
-    /// Its dead-letter exchange; the argument comes before the policy.
-    var deadLetterExchange: String? {
-        (arguments["x-dead-letter-exchange"] ?? effectivePolicyDefinition?["dead-letter-exchange"])?.stringValue
-    }
+    /// Its dead-letter exchange.
+    var deadLetterExchange: String? { QueueRules(self).deadLetterExchange }
 
     /// The same for a person.
     var deadLetterTarget: String {

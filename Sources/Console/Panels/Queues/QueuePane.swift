@@ -14,7 +14,7 @@ enum QueuePane: String, CaseIterable, Sendable {
             case .bindings: Self.bindings(state)?.count
             case .members: state.targetRow.map { QueueMembers($0.queue).nodes.count }
             case .messages: state.targetRow?.queue.messages
-            case .settings: Self.rules(state)?.count
+            case .settings: state.targetRow.map { SettingsInForce.count(of: $0.queue) }
             }
         return rawValue.uppercased() + (count.map { " \(Figures.exact($0))" } ?? "")
     }
@@ -27,7 +27,9 @@ enum QueuePane: String, CaseIterable, Sendable {
         switch pane {
         case .consumers:
             guard let consumers = state.targetRow?.queue.consumerDetails else {
-                return [.row("not loaded yet", .dim, nil)]
+                return [
+                    .row(state.monitor.areStatisticsOff ? "unknown: statistics are off" : "not loaded yet", .dim, nil)
+                ]
             }
             if consumers.isEmpty { return [.row("no consumers", .dim, nil)] }
             return LinkConsumers.lines(consumers, detail(state)?.links, others: table)

@@ -13,12 +13,15 @@ final class QueueRow: Sendable {
     /// What deserves attention, the worst first.
     let findings: [QueueFinding]
 
-    init(_ queue: QueueInfo, seen points: Ring<QueuePoint>, replicas: [ReplicaStatus] = [], hasOnlyCounts: Bool = false)
-    {
+    init(
+        _ queue: QueueInfo, seen points: Ring<QueuePoint>, replicas: [ReplicaStatus] = [], hasOnlyCounts: Bool = false,
+        on monitor: MonitorState? = nil
+    ) {
         self.queue = queue
         unackedLimit = UnackedLimit(queue.consumerDetails)
         findings =
-            hasOnlyCounts ? [] : QueueFinding.all(of: queue, limit: unackedLimit, seen: points, replicas: replicas)
+            hasOnlyCounts
+            ? [] : QueueFinding.all(of: queue, limit: unackedLimit, seen: points, replicas: replicas, on: monitor)
     }
 
     /// Whether the queue needs attention.
@@ -27,12 +30,24 @@ final class QueueRow: Sendable {
     /// Whether deliveries are held and nothing is acknowledged.
     var isStalled: Bool { findings.contains { if case .stalled = $0 { true } else { false } } }
 
+    /// Whether messages are being lost.
+    var isLosing: Bool { discard?.isLoss == true }
+
+    /// Whether publishes are being refused.
+    var isRefusing: Bool { discard?.isRefusal == true }
+
+    private var discard: Discard? {
+        for case .discards(let discard) in findings { return discard }
+        return nil
+    }
+
     /// Its type in one letter; a mirrored queue is a classic one with mirrors.
     var typeLetter: String {
         switch queue.type {
         case "classic": queue.mirrors?.isEmpty == false ? "M" : "C"
         case "quorum": "Q"
         case "stream": "S"
+        case QueueInfo.mqttQoS0Type: "0"
         case nil: Figures.notProvided
         default: "?"
         }
@@ -78,7 +93,8 @@ enum UnackedLimit: Hashable, Sendable {
     init?(_ consumers: [ConsumerInfo]?) {
         guard let consumers, !consumers.isEmpty else { return nil }
         var sum = 0
-        for consumer in consumers where consumer.ackRequired != false {
+        // A consumer that waits for the single active one gets no deliveries.
+        for consumer in consumers where consumer.ackRequired != false && consumer.active != false {
             guard let prefetch = consumer.prefetchCount, !consumer.isLink else { return nil }
             if prefetch == 0 {
                 self = .unlimited

@@ -13,15 +13,16 @@ enum QueueRows {
         ObjectColumn(
             title: "NAME", meaning: "the queue's name, after its vhost if several vhosts are listed", width: 12,
             wider: [(wide, 28)], isName: true, field: .name, cell: name),
-        column(.text("T", 1, 2, "C classic, M mirrored classic, Q quorum, S stream", by: .type)) {
+        column(.text("T", 1, 2, "C classic, M mirrored classic, Q quorum, S stream, 0 MQTT QoS 0", by: .type)) {
             Cell($0.typeLetter, .dim)
         },
         column(.text("ST", 4, 0, "the queue's state: run, idle, flow, down, minr (minority) …", by: .state)) {
             Cell($0.stateWord, $0.queue.state.map(QueueRow.worksInState) == false ? .critical : .text)
         },
-        column(.figure("READY", 6, 0, "messages waiting for a consumer", by: .messagesReady)) {
-            count($0.queue.messagesReady)
-        },
+        column(
+            .figure(
+                "READY", 6, 0, "messages waiting for a consumer", by: .messagesReady),
+            ready),
         column(
             .figure(
                 "UNACK", unackedWidth, 0,
@@ -82,8 +83,8 @@ enum QueueRows {
             // The row gets no words: the listing makes them for the selected queue only.
             var row = ObjectRow(.queue(queue.id))
             row.item = derived
-            row.isUrgent = derived.isStalled
-            if derived.isProblem { row.role = .warning }
+            row.isUrgent = derived.isLosing || derived.isStalled || derived.isRefusing
+            if derived.isProblem { row.role = derived.isLosing ? .critical : .warning }
             return row
         }
     }
@@ -109,6 +110,11 @@ enum QueueRows {
     private static func name(_ row: ObjectRow, _ state: ConsoleState, width: Int) -> Cell {
         let id = row.ref.id
         return Cell(state.queues.hasSeveralVhosts ? "\(id.vhost) \(id.name)" : id.name)
+    }
+
+    private static func ready(_ row: QueueRow) -> Cell {
+        guard row.isLosing || row.isRefusing else { return count(row.queue.messagesReady) }
+        return Cell(Figures.count(row.queue.messagesReady) + "!", row.isLosing ? .critical : .warning)
     }
 
     private static let unackedWidth = 8

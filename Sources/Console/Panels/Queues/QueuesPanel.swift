@@ -5,7 +5,8 @@ import Terminal
 extension Panel {
     /// Every queue, a page at a time.
     public static let queues = Panel(
-        "queues", tab: "Queues", key: "2", summary: "every queue", hides: .otherVhosts, freshness: queueFreshness,
+        "queues", tab: "Queues", key: "2", summary: "every queue", resources: [.list(.logQueues)], hides: .otherVhosts,
+        freshness: queueFreshness,
         listing: queueListing, detail: { _, state in ObjectDetail(lines: QueuePane.lines(state.queuePane, state)) },
         request: queueRequest, charts: QueueCharts.all, paneStarts: QueuePane.allCases.map(\.firstLine),
         detailHeight: QueueDetailView.paneRows, drawDetail: QueueDetailView.draw,
@@ -17,6 +18,23 @@ extension Panel {
 
 extension ObjectRef {
     static func queue(_ id: QueueID) -> ObjectRef { ObjectRef(.queues, id) }
+}
+
+extension PolledList<Set<QueueID>> {
+    /// The queues that are bound to RabbitMQ's log. It is in the vhost `/`, and only if the operator has asked for it.
+    static let logQueues = Self(
+        "queues of the log", isSupported: { $0.product == .rabbitMQ }, shortestInterval: .seconds(60),
+        fetch: { endpoint, _ throws(EndpointError) in try await fetchLogQueues(endpoint) })
+
+    private static func fetchLogQueues(_ endpoint: any Inspecting) async throws(EndpointError) -> Set<QueueID> {
+        do throws(EndpointError) {
+            let bindings = try await endpoint.bindings(.fromExchange(ObjectID(vhost: "/", name: ExchangeInfo.logName)))
+            return Set(
+                bindings.filter { $0.destinationType == .queue }.map { QueueID(vhost: $0.vhost, name: $0.destination) })
+        } catch .notFound, .forbidden {
+            return []
+        }
+    }
 }
 
 private let queueListing = Listing(

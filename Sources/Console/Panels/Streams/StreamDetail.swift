@@ -9,7 +9,8 @@ extension ObjectDetail {
         needsWholeWidth = true
         let queue = stream.queue
         head("STREAM")
-        add("messages", queue.messages.map(Figures.exact))
+        let note = queue.members == nil ? "" : "  (with stored offsets)"
+        add("messages", queue.messages.map { Figures.exact($0) + note })
         addOffsets(stream, first, state)
         add("segments", stream.segments.map(Figures.exact))
         add("retention", stream.retention ?? "none")

@@ -4,7 +4,7 @@ import Management
 enum StreamRows {
     static let columns: [ObjectColumn] = [
         .name("STREAM", 20, "the stream's name"),
-        .figure("MSGS", 6, 0, "the messages that it keeps; reading removes none"),
+        .figure("MSGS", 6, 0, "the messages that it keeps, and on RabbitMQ the offsets that readers have stored"),
         .figure("IN/s", 6, 2, "messages published over AMQP per second; the stream protocol is not counted"),
         .figure("READERS", 8, 1, "its consumers, over AMQP or the stream protocol"),
         .figure("LAG", 6, 0, "the messages that its slowest reader over the stream protocol is behind"),
@@ -43,7 +43,9 @@ enum StreamRows {
         let growth = stream.retention == nil ? " Without a limit of age or size it grows until the disk is full." : ""
         guard let slowest = stream.readers?.max(by: { $0.lag ?? 0 < $1.lag ?? 0 }), let lag = slowest.lag, lag > 0
         else {
-            return ("\(name) keeps \(stream.queue.messages.map(Figures.messages) ?? "its messages").\(growth)", .dim)
+            return (
+                "\(name) keeps \(stream.queue.messages.map(stream.queue.streamCount) ?? "its messages").\(growth)", .dim
+            )
         }
         return ("\(name): the reader \(slowest.title) is \(Figures.messages(lag)) behind.\(growth)", .dim)
     }

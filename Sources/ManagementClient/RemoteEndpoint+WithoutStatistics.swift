@@ -1,0 +1,97 @@
+import Management
+import NIOHTTP1
+import Synchronization
+
+/// What RabbitMQ still tells with `management.disable_stats` or `management_agent.disable_metrics_collector`. Its usual
+/// answers then lack the counts of queues and the alarms of nodes, and without the collector it lists no connection.
+extension RemoteEndpoint {
+    /// The policies of the listed queues are read again after this time.
+    private static let settingsLifetime: Duration = .seconds(30)
+    /// The connections of at most this many users are listed: each user is one request.
+    private static let maxUsers = 50
+
+    /// Whether the last overview said so.
+    var areStatisticsOff: Bool { recent.withLock { $0.overview?.statisticsDisabled == true } }
+
+    /// Adds the counts to a queue that was read by itself.
+    func addCounts(to queue: inout QueueInfo, title: String) async throws(EndpointError) {
+        let totals: QueueInfo = try await get(
+            Self.path("queues", queue.id) + "?enable_queue_totals=true", title, tag: "management")
+        (queue.messages, queue.messagesReady) = (totals.messages, totals.messagesReady)
+        queue.messagesUnacknowledged = totals.messagesUnacknowledged
+    }
+
+    /// Adds what the list with counts leaves out: the policies of classic queues, and the members of streams.
+    func addSettings(to queues: inout [QueueInfo], vhost: String?) async throws(EndpointError) {
+        let settings: [QueueID: QueueInfo]
+        if let last = recent.withLock({ $0.settings }), last.vhost === vhost, .now - last.at < Self.settingsLifetime {
+            settings = last.queues
+        } else {
+            let all = Dictionary(try await everyQueue(vhost: vhost).map { ($0.id, $0) }) { $1 }
+            recent.withLock { $0.settings = (all, vhost, .now) }
+            settings = all
+        }
+        for place in queues.indices where queues[place].effectivePolicyDefinition == nil {
+            guard let known = settings[queues[place].id] else { continue }
+            queues[place].effectivePolicyDefinition = known.effectivePolicyDefinition
+            queues[place].operatorPolicy = known.operatorPolicy
+            queues[place].members = queues[place].members ?? known.members
+        }
+    }
+
+    /// Adds the alarms to the nodes that run, from the health check. If the broker has no such check, they stay unknown.
+    func addAlarms(to nodes: inout [NodeInfo]) async throws(EndpointError) {
+        var request = Transport.Request(
+            method: .GET, path: "/api/health/checks/alarms", resource: "the alarms", tagNeeded: "monitoring")
+        request.answeringStatus = 503
+        let check: AlarmCheck
+        do throws(EndpointError) {
+            check = try Transport.decode(try await perform(request), what: request.resource)
+        } catch .notFound {
+            return
+        }
+        // A check that fails and names no alarm says nothing about any node.
+        guard let alarms = check.status == "ok" ? [] : check.alarms else { return }
+        for place in nodes.indices where nodes[place].running != false {
+            let resources = alarms.filter { $0.node == nodes[place].name }.map(\.resource)
+            nodes[place].memAlarm = resources.contains("memory")
+            // "disk" in 3.10, "disk space" in 4.3.
+            nodes[place].diskFreeAlarm = resources.contains { $0.hasPrefix("disk") }
+        }
+    }
+
+    /// The connections that the broker tracks for its limits on users: only their names, vhosts, users and nodes. Only
+    /// an administrator may list the users; any other user gets its own connections.
+    func trackedConnections() async throws(EndpointError) -> [ConnectionInfo] {
+        guard let user = try await capabilities().user else { return [] }
+        var users = [Named(name: user.name)]
+        if user.has(.administrator) { users = try await get("/api/users", "the list of users", tag: "administrator") }
+        var connections: [ConnectionInfo] = []
+        for name in users.prefix(Self.maxUsers).map(\.name) {
+            do throws(EndpointError) {
+                let own: [ConnectionInfo] = try await get(
+                    "/api/connections/username/\(name.percentEncoded)", "the connections of user '\(name)'",
+                    tag: "monitoring")
+                connections += own
+            } catch .notFound {
+                // The user has no connection, or the broker is older than this path.
+            }
+        }
+        return connections
+    }
+}
+
+private struct Named: Decodable {
+    let name: String
+}
+
+/// The answer of `/api/health/checks/alarms`.
+private struct AlarmCheck: Decodable {
+    struct Alarm: Decodable {
+        let node: String
+        let resource: String
+    }
+
+    let status: String
+    let alarms: [Alarm]?
+}

@@ -1,0 +1,142 @@
+import Management
+import Terminal
+import Testing
+
+@testable import Console
+@testable import Monitor
+
+private func waiting(_ name: String, _ type: String = "classic", _ arguments: [String: JSONValue] = [:]) -> QueueInfo {
+    var queue = Fixture.queue(name, type, ready: 18, unacked: 0, rates: (0, 0, 0), consumers: 0)
+    (queue.arguments, queue.effectivePolicyDefinition) = (arguments, [:])
+    return queue
+}
+
+private func words(_ queue: QueueInfo, _ change: (inout MonitorState) -> Void = { _ in }) -> RowWords {
+    RowWords(QueueRow(listed: queue, Fixture.monitor(change, queues: [queue])))
+}
+
+private func texts(_ lines: [ObjectDetail.Line]) -> [String] {
+    lines.compactMap { if case .row(let text, _, _) = $0 { text } else { nil } }
+}
+
+@Suite("queues of plugins, and figures that do not mean what they say")
+struct OddQueuesTests {
+    @Test("the session of an MQTT client that sleeps is no problem, and a QoS 0 queue does not wait for statistics")
+    func mqtt() {
+        let session = words(waiting("mqtt-subscription-sensor-7qos1", "classic", ["x-expires": 86_400_000]))
+        #expect(session.role == .text)
+        #expect(
+            session.text.hasSuffix(
+                ": MQTT client sensor-7 is not connected; its session keeps 18 messages. Its session ends after 24h "
+                    + "without it."))
+        var passing = Fixture.stub("mqtt-subscription-sensor-7qos0")
+        passing.type = QueueInfo.mqttQoS0Type
+        #expect(words(passing).text.hasSuffix("passes QoS 0 messages on to MQTT client sensor-7; it has no counts."))
+    }
+
+    @Test("the count of a stream on RabbitMQ is an upper bound")
+    func stream() {
+        var stream = waiting("events", "stream")
+        stream.members = ["rabbit@mq-1"]
+        #expect(words(stream).text == "events: up to 18 messages in the stream, no consumer.")
+    }
+
+    @Test("a single active consumer that is stuck is found and named, although another one waits")
+    func singleActive() {
+        var queue = Fixture.stalled(ready: 20)
+        var other = ConsumerInfo(consumerTag: "pay-3")
+        (other.prefetchCount, other.ackRequired, other.active) = (10, true, false)
+        queue.consumerDetails?.append(other)
+        #expect(words(queue).text.hasPrefix("payments: prefetch 10 is full") && words(queue).text.contains("pay-2"))
+    }
+
+    @Test("a queue that collects the broker's log says so, and is a problem only without a limit")
+    func log() {
+        func bound(_ monitor: inout MonitorState) {
+            monitor[.logQueues] = Sample(value: [QueueID(vhost: "/", name: "log")])
+        }
+        let limited = words(waiting("log", "classic", ["x-max-length": 18]), bound)
+        #expect(limited.text == "log: collects the broker's log. Each request of this console may add a line.")
+        #expect(limited.role == .text)
+        let endless = words(waiting("log"), bound)
+        #expect(endless.text.hasPrefix("log: collects the broker's log without a consumer or a limit."))
+        #expect(endless.role == .warning)
+    }
+
+    @Test("an exchange that keeps its recent messages for later bindings does not drop them")
+    func recentHistory() {
+        var exchange = Fixture.exchanges[2]
+        #expect(ExchangeRows.dropsAll(exchange))
+        exchange.type = "x-recent-history"
+        #expect(!ExchangeRows.dropsAll(exchange))
+    }
+
+    private static let flaws:
+        [(type: String, arguments: [String: JSONValue], policy: [String: JSONValue], flaw: String?)] = [
+            ("classic", ["x-max-length": 10], ["max-length": 500], "the argument's 10 holds"),
+            ("classic", ["x-message-ttl": 9_000], ["message-ttl": 500], "the policy's 500 holds"),
+            ("classic", ["x-max-length": 10], ["max-length": 10], nil),
+            ("quorum", ["x-delivery-limit": -1], ["delivery-limit": 5], "the policy's 5 holds"),
+            ("classic", ["x-dead-letter-exchange": "a"], ["dead-letter-exchange": "b"], "the argument's a holds"),
+            (
+                "classic", ["x-max-length": 1, "x-overflow": "drop-head"], ["overflow": "reject-publish"],
+                "the argument's drop-head holds"
+            ),
+            (
+                "quorum", ["x-max-length": 1, "x-overflow": "reject-publish"], ["overflow": "drop-head"],
+                "the policy's drop-head holds"
+            ),
+            (
+                "quorum", ["x-max-length": 1, "x-overflow": "reject-publish-dlx"], [:],
+                "a quorum queue drops its oldest messages instead"
+            ),
+            ("classic", [:], ["overflow": "reject-publish"], "the queue has no length limit"),
+            ("classic", [:], ["dead-letter-routing-key": "k"], "the queue has no dead-letter exchange"),
+            (
+                "quorum", ["x-dead-letter-exchange": "a", "x-dead-letter-strategy": "at-least-once"], [:],
+                "it needs the overflow reject-publish"
+            ),
+            (
+                "quorum", ["x-dead-letter-exchange": "a", "x-dead-letter-strategy": "at-least-once"],
+                ["overflow": "reject-publish"], nil
+            ),
+            ("classic", ["x-target-group-size": 3], [:], "a classic queue ignores it"),
+            ("classic", ["max-length": 3], [:], "the argument is called x-max-length"),
+        ]
+
+    @Test("a setting that loses against another, or that the queue ignores, says why", arguments: flaws.indices)
+    func settings(index: Int) {
+        let (type, arguments, policy, flaw) = Self.flaws[index]
+        var queue = waiting("q", type, arguments)
+        queue.effectivePolicyDefinition = policy
+        let remarks = texts(SettingsInForce(queue, []).lines).filter { $0.contains("!") }
+        #expect(remarks == (flaw.map { ["  ! no effect: \($0)"] } ?? []))
+    }
+
+    @Test("a policy that matches a queue and does not apply is named with the reason, at the queue and at the policy")
+    func policies() throws {
+        let policies = [
+            ("all", ".", -1, ["expires": 9]), ("chosen", "^q", 0, ["max-length": 1]),
+            ("other", "^x", 0, ["expires": 9]),
+            ("retry", "^q", 9, ["delivery-limit": 3, "max-length": 5]), ("twin", "q$", 0, ["message-ttl": 1]),
+        ].map { (name: String, pattern: String, priority: Int, definition: [String: JSONValue]) in
+            PolicyInfo(vhost: "/", name: name, pattern: pattern, priority: priority, definition: definition)
+        }
+        var queue = waiting("q")
+        queue.policy = "chosen"
+        #expect(
+            texts(SettingsInForce(queue, policies).lines) == [
+                "policy all matches, but chosen has a higher priority",
+                "! policy retry matches, but none of it applies: a classic queue has no delivery-limit",
+                "! policy twin matches, but chosen has the same priority and won by chance",
+            ])
+        let monitor = Fixture.monitor {
+            ($0.policies, $0.everyQueue) = (Sample(value: policies), Sample(value: Page(whole: [queue])))
+        }
+        var state = try Fixture.console(monitor: monitor, panel: .policies)
+        _ = state.press(["!"])
+        #expect(state.list.rows.map(\.ref.name) == ["retry", "twin"])
+        _ = state.press(["G", .enter])
+        #expect(state.flowingText.contains("MATCHES, BUT DOES NOT APPLY q: chosen has the same priority"))
+    }
+}
