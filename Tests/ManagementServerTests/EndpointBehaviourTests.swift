@@ -123,7 +123,7 @@ import Testing
         try await withEndpoint(way) { endpoint, _ in
             try await endpoint.declareQueue(vhost: "/", name: "q", settings: QueueSettings(durable: true))
             var deep: JSONValue = "x"
-            for _ in 0..<40 { deep = .array([deep]) }
+            for _ in 0..<33 { deep = .array([deep]) }
             let arguments = ["deep": deep]
             let policy = PolicyInfo(
                 vhost: "/", name: "p", pattern: "", appliesTo: "queues", definition: ["max-length": 1, "deep": deep])
