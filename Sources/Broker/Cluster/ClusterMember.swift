@@ -263,7 +263,7 @@ final class ClusterMember {
     /// Tells the other nodes how much of the metadata clients of this node see: others' clients get their answers only
     /// then.
     private func tellApplied() {
-        guard isServing, toldIndex != node.topologyIndex else { return }
+        guard isServing, toldIndex != node.topologyIndex, !node.policyRollout.isRunning else { return }
         toldIndex = node.topologyIndex
         for home in upHomes { write(.metadataApplied, toldIndex, to: home.node) { _ in } }
     }
@@ -309,6 +309,7 @@ final class ClusterMember {
     /// The metadata has caught up: puts the messages from the journal into the queues that are led or mirrored here,
     /// and discards the rest.
     func caughtUp() {
+        if !isServing { node.policyRollout.finish(in: node) }
         node.joinQuorumQueues()
         metadata.hasLostData = false
         if metadata.replica.areOthersLost { metadata.replica.othersAreTold() }

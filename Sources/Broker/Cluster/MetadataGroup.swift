@@ -299,6 +299,7 @@ final class MetadataGroup: ReplicatedMachine {
             let started = QueueHome(node: proposal.node, incarnation: proposal.incarnation)
             node.mirrorsStarted(on: started, up: up, hasLostData: hasLostData, at: index)
             node.removeLost(of: proposal.node, before: proposal.incarnation)
+            node.policyRollout.endImports(of: proposal.node)
             return .done
         case .nodeDown(let home):
             node.mirrorsEnded(on: home, at: index)
@@ -389,6 +390,7 @@ extension TopologyChange {
         case .clearPolicy(let host, let name): "clear policy '\(name)' in vhost '\(host)'"
         case .setSetting(let setting): "set \(setting.id)"
         case .clearSetting(let id): "clear \(id)"
+        case .importing: "import definitions"
         }
     }
 }

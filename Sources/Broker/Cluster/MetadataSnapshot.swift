@@ -136,7 +136,7 @@ extension Node {
                 keptBindings[host, default: [:]][.exchange(exchange), default: []].insert(binding)
             case .setPolicy(let host, let policy): keptPolicies[host, default: []].append(policy)
             case .deleteVirtualHost, .deleteExchange, .deleteQueue, .unbind, .clearPolicy: break
-            case .setSetting, .clearSetting: break
+            case .setSetting, .clearSetting, .importing: break
             }
         }
         clearSettings(missingIn: snapshot)
@@ -145,8 +145,10 @@ extension Node {
                 _ = apply(.deleteVirtualHost(name: host.name), index: snapshot.index)
                 continue
             }
-            // Replaces all policies in one step: no queue may see its old policy cleared before it gets the new one.
-            replacePolicies(keptPolicies[host.name] ?? [], in: host)
+            let kept = keptPolicies[host.name] ?? []
+            for policy in host.policies.sorted where !kept.contains(where: { $0.name === policy.name }) {
+                _ = apply(.clearPolicy(virtualHost: host.name, name: policy.name), index: snapshot.index)
+            }
             for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) where !keptQueues.contains(queue.id) {
                 host.removeQueue(queue.name)
                 _ = retire(queue)

@@ -34,7 +34,7 @@ extension Channel {
     /// Settles in slices: a client may hold millions, and no tick may take that long.
     func settleAll(upTo limit: UInt64, _ settlement: Settlement, recovering: Recovery = .none) {
         waiting = nil
-        for _ in 0..<Limits.sliceEntries {
+        for _ in 0..<node.slice(Limits.sliceEntries) {
             if settlement == .discard, node.deadLetters.isTickFull { break }
             guard let tag = unacked.firstHeld(upTo: limit) else {
                 if recovering == .answered { conclude(.recoverOK) }

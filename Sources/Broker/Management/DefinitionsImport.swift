@@ -5,7 +5,7 @@ internal import Management
 /// The steps that add definitions to a broker. Making them checks every item, so that a file with a mistake changes
 /// nothing.
 struct DefinitionsImport {
-    typealias Step = (request: Request, vhost: String)
+    typealias Step = ChangeSequence.Step
 
     /// The exchanges and queues that a vhost has, or will have.
     private struct Contents {
@@ -17,14 +17,15 @@ struct DefinitionsImport {
         var isQuorumByDefault = false
     }
 
-    /// Users, vhosts, permissions, parameters and policies.
-    private(set) var first: [TopologyChange] = []
+    /// Users, vhosts, permissions and parameters.
+    private var first: [TopologyChange] = []
+    /// Policies and operator policies, and whether each must wait for the declarations and bindings.
+    private var policies: [(change: TopologyChange, policy: Policy, isLate: Bool)] = []
     /// The exchanges and queues that are not there yet.
-    private(set) var declarations: [Step] = []
-    private(set) var bindings: [Step] = []
+    private var declarations: [Step] = []
+    private var bindings: [Step] = []
     /// Limits and default queue types. They come last: the definitions may hold queues from before these were set.
-    private(set) var last: [TopologyChange] = []
-
+    private var last: [TopologyChange] = []
     /// The vhost that everything goes into; nil if each item names its own.
     private let target: String?
     private var vhosts = NameTable<Contents>()
@@ -61,6 +62,22 @@ struct DefinitionsImport {
         }
     }
 
+    /// The steps in an order that loses no message if the import is cut short. A policy comes after the exchanges that it
+    /// may send messages to, and after the policies that override it. Operator policies only lower limits, so they follow.
+    var stages: [[Step]] {
+        let sorted = policies.sorted { one, other in
+            switch (one.change, other.change) {
+            case (.setPolicy, .setSetting): true
+            case (.setSetting, .setPolicy): false
+            default: one.policy.precedes(other.policy)
+            }
+        }
+        // Each policy is a stage of its own: a cluster may apply the changes of one slice in any order.
+        func stages(areLate: Bool) -> [[Step]] { sorted.filter { $0.isLate == areLate }.map { [.change($0.change)] } }
+        let early: [[Step]] = [first.map(Step.change)] + stages(areLate: false)
+        return early + [declarations, bindings] + stages(areLate: true) + [last.map(Step.change)]
+    }
+
     /// Whether an exchange of this name belongs to the broker.
     static func isReserved(_ name: String) -> Bool { name.isEmpty || name.hasPrefix("amq.") }
 
@@ -91,6 +108,7 @@ struct DefinitionsImport {
                 // RabbitMQ 3.10 writes only the names of vhosts: that must not remove a description.
                 if !vhost.isPlain { last.append(.setSetting(setting)) }
             case .vhostLimit: last.append(.setSetting(setting))
+            case .operatorPolicy(let info): add(.setSetting(setting), of: try Policy(info), in: info.vhost)
             default: first.append(.setSetting(setting))
             }
         }
@@ -128,7 +146,16 @@ struct DefinitionsImport {
         let info = PolicyInfo(
             vhost: try vhost(policy.vhost, of: "policy '\(policy.name)'"), name: policy.name, pattern: policy.pattern,
             appliesTo: policy.appliesTo ?? "all", priority: policy.priority ?? 0, definition: policy.definition)
-        first.append(.setPolicy(virtualHost: info.vhost, try Policy(checking: info)))
+        let checked = try Policy(checking: info)
+        add(.setPolicy(virtualHost: info.vhost, checked), of: checked, in: info.vhost)
+    }
+
+    /// A policy decides where new queues and their mirrors go, so it comes before them unless that could cost messages.
+    private mutating func add(_ change: TopologyChange, of policy: Policy, in vhost: String) {
+        let onlyPlaces = policy.definition.pairs.allSatisfy {
+            $0.name.hasPrefix("ha-") || $0.name.hasSuffix("-locator")
+        }
+        policies.append((change, policy, isLate: !onlyPlaces && vhosts[vhost]?.queues.count != 0))
     }
 
     private mutating func add(exchange: BrokerDefinitions.Declaration) throws(EndpointError) {
@@ -147,7 +174,8 @@ struct DefinitionsImport {
             throw .refused(item, reason: "'\(ExchangeArguments.alternate)' must be a name")
         }
         vhosts[vhost]?.exchanges[name] = kind
-        declarations.append((.declareExchange(name: name, type: type, settings: flags, passive: false), vhost))
+        declarations.append(
+            .request(.declareExchange(name: name, type: type, settings: flags, passive: false), vhost: vhost))
     }
 
     private mutating func add(queue: BrokerDefinitions.Declaration) throws(EndpointError) {
@@ -168,7 +196,7 @@ struct DefinitionsImport {
             throw .refused(item, reason: error.explanation)
         }
         vhosts[vhost]?.queues[name] = false
-        declarations.append((.declareQueue(name: name, settings: definition, passive: false), vhost))
+        declarations.append(.request(.declareQueue(name: name, settings: definition, passive: false), vhost: vhost))
     }
 
     private mutating func add(_ binding: BrokerDefinitions.Binding) throws(EndpointError) {
@@ -197,6 +225,6 @@ struct DefinitionsImport {
         } catch {
             throw .refused(item, reason: error.explanation)
         }
-        bindings.append((.bind(exchange: info.source, wanted), vhost))
+        bindings.append(.request(.bind(exchange: info.source, wanted), vhost: vhost))
     }
 }

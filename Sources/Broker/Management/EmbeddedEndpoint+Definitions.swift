@@ -64,13 +64,9 @@ extension EmbeddedEndpoint {
         let declared = try await declared(vhost: vhost)
         let plan = try DefinitionsImport(
             definitions, into: vhost, settings: copy, queues: declared.queues, exchanges: declared.exchanges)
-        let resource = "the definitions"
-        try await change(plan.first, about: resource)
-        // In a cluster, a binding can be requested only when both its ends are there.
-        for requests in [plan.declarations, plan.bindings] {
-            try await inSlices(requests, about: resource) { $0.request($1.request, in: $1.vhost, completed: $2) }
+        _ = try await outcome(about: "the definitions") { [stages = plan.stages] node, completed in
+            ChangeSequence.run(stages, isImport: true, by: account?.user.name, in: node, completed: completed)
         }
-        try await change(plan.last, about: resource)
     }
 
     /// The queues and exchanges of a vhost, or of all, by vhost and name.

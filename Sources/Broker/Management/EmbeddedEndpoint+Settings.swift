@@ -66,63 +66,10 @@ extension EmbeddedEndpoint: Configuring {
         )
     }
 
-    /// Applies changes in their order, a slice at a time.
+    /// Applies changes in their order, a slice at a time. Throws the first failure.
     func change(_ changes: [TopologyChange], about resource: String) async throws(EndpointError) {
-        try await inSlices(changes, about: resource, cost: \.cost) { node, change, completed in
-            node.change(change) { answer in
-                if case .done = answer, let event = change.event(by: account?.user.name) { node.report(event) }
-                completed(answer)
-            }
-        }
-    }
-
-    /// Begins the work for a slice of the items in one tick, so that they share a write to the disk, and waits for their
-    /// answers before the next slice. Throws the first failure.
-    func inSlices<Item: Sendable>(
-        _ items: [Item], about resource: String, cost: (Item) -> Int = { _ in 1 },
-        _ work: @escaping @Sendable (Node, Item, _ completed: @escaping (Answer) -> Void) -> Void
-    ) async throws(EndpointError) {
-        var rest = items[...]
-        while !rest.isEmpty {
-            var budget = Limits.changesPerSlice
-            let slice = rest.prefix { item in
-                defer { budget -= cost(item) }
-                return budget > 0
-            }
-            rest = rest.dropFirst(slice.count)
-            _ = try await outcome(about: resource) { node, completed in
-                var waiting = slice.count
-                var result = Answer.done
-                for item in slice {
-                    work(node, item) { answer in
-                        if case (.done, .failed) = (result, answer) { result = answer }
-                        waiting -= 1
-                        if waiting == 0 { completed(result) }
-                    }
-                }
-            }
-        }
-    }
-}
-
-extension TopologyChange {
-    /// The line for the log if it changes who may do what.
-    fileprivate func event(by user: String?) -> BrokerEvent? {
-        let (id, isRemoved): (Setting.ID, Bool)
-        switch self {
-        case .setSetting(let setting): (id, isRemoved) = (setting.id, false)
-        case .clearSetting(let cleared): (id, isRemoved) = (cleared, true)
-        default: return nil
-        }
-        guard [.user, .permission, .topicPermission].contains(id.kind) else { return nil }
-        return .accessChanged(id.description, isRemoved: isRemoved, by: user)
-    }
-
-    /// Its share of a slice. A policy fills one: it is matched with all queues of its vhost.
-    fileprivate var cost: Int {
-        switch self {
-        case .setPolicy, .setSetting(.operatorPolicy): Limits.changesPerSlice
-        default: 1
+        _ = try await outcome(about: resource) { node, completed in
+            ChangeSequence.run([changes.map { .change($0) }], by: account?.user.name, in: node, completed: completed)
         }
     }
 }

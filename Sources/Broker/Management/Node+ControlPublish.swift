@@ -41,36 +41,13 @@ extension Node {
         } catch {
             return completed(.failure(error))
         }
-        var failure = outcome == .refused ? ProtocolException.queueIsFull.explanation : nil
-        // One more than the answers that are awaited, until all have been asked for: some come at once.
-        var waiting = 1
-        func answered() {
-            waiting -= 1
-            guard waiting == 0 else { return }
+        awaitConfirm(from: queues, outcome) { failure in
             guard let failure else { return completed(.success(!queues.isEmpty)) }
             // A refusal by a queue here has RabbitMQ's words.
             let others = queues.count > 1 && outcome != .refused ? "; other queues may have it" : ""
-            completed(.failure(.refused(resource, reason: failure + others)))
+            let reason = failure.code == .notFound ? failure.text : failure.explanation
+            completed(.failure(.refused(resource, reason: reason + others)))
         }
-        func expectAnswer() -> UInt64 {
-            waiting += 1
-            return awaitAnswer { answer in
-                if case .failed(let exception) = answer {
-                    failure = exception.code == .notFound ? exception.text : exception.explanation
-                }
-                answered()
-            }
-        }
-        if outcome == .mustBeDurable { store.whenDurable(.answer(.control(expectAnswer()), .done)) }
-        if outcome != .refused { for leader in mirrorsAwaited(queues) { leader.wait(.control(expectAnswer())) } }
-        // Also after a refusal: only its answer closes the channel that a relay has opened for the message.
-        for receiver in queues.receivers {
-            switch receiver {
-            case .quorum(let quorum): quorum.answerWhenPublished(expectAnswer())
-            case .home(let relayed, _): relayed.answerWhenPublished(expectAnswer())
-            }
-        }
-        answered()
     }
 
     /// Gives a message to the queues that it is routed to. Returns them, and what those on this node made of it.

@@ -46,7 +46,7 @@ enum Limits {
     static let repliesPart = 8
     /// How many `connection.close` of one client are answered after the first.
     static let repeatedCloses = 4096
-    /// How often a quorum queue looks again whether a queue takes a dead letter that it keeps.
+    /// The longest pause before a quorum queue offers again a dead letter that it keeps, milliseconds.
     static let keptDeadLetterMilliseconds: UInt64 = 1000
     /// How long the deletion of a queue waits for its last dead letters, milliseconds.
     static let deletionMilliseconds: UInt64 = 30_000
@@ -105,8 +105,13 @@ enum Limits {
     static let changesPerSlice = 32
     /// Queues whose counters are read in one slice.
     static let countedPerSlice = 256
-    /// Pattern-matching steps in one slice when policies are matched to queues and exchanges.
+    /// Pattern-matching steps in one slice when policies are matched to queues, and what each queue counts besides.
     static let policyStepsPerSlice = 65_536
+    static let policyStepsPerQueue = 64
+    /// How long the nodes wait for the end of an import without hearing of it, milliseconds.
+    static let importMilliseconds: UInt64 = 10_000
+    /// How often queues look whether their limits are final while that may take long, milliseconds.
+    static let heldLimitsMilliseconds: UInt64 = 50
     /// A list describes a queue's consumers only up to this many.
     static let consumersListed = 16
     /// How long a change of a cluster's metadata may wait to be applied, milliseconds (RabbitMQ: Khepri's default

@@ -15,10 +15,15 @@ extension Node {
 
     /// Returns the number under which `completed` gets its answer: an error if there is none in time.
     func awaitAnswer(_ completed: @escaping (Answer) -> Void) -> UInt64 {
+        let number = expectAnswer(completed)
+        timers.insert(Timer(deadline: now.advanced(milliseconds: Limits.controlMilliseconds), target: .control(number)))
+        return number
+    }
+
+    /// The same without a time limit, for work that has its own.
+    func expectAnswer(_ completed: @escaping (Answer) -> Void) -> UInt64 {
         lastControl += 1
         controlAnswers[lastControl] = completed
-        timers.insert(
-            Timer(deadline: now.advanced(milliseconds: Limits.controlMilliseconds), target: .control(lastControl)))
         return lastControl
     }
 
@@ -72,14 +77,14 @@ extension Node {
         var after: UInt64 = 0
         later(
             .control { node in
-                for _ in 0..<Limits.channelsPerSlice {
+                for _ in 0..<node.slice(Limits.channelsPerSlice) {
                     guard let reference = channels.first else {
                         finished(node)
                         return true
                     }
                     if let channel = node.channel(reference),
                         let last = channel.unacked.update(
-                            after: after, limit: Limits.unackedPerSlice,
+                            after: after, limit: node.slice(Limits.unackedPerSlice),
                             { change(node, $0.entry, $1, reference, $0.tag) })
                     {
                         after = last
@@ -98,6 +103,7 @@ extension Node {
         _ visit: @escaping (Element) -> Void, finished: @escaping () -> Void
     ) {
         var rest = elements[...]
+        let perSlice = slice(perSlice)
         later(
             .control { _ in
                 for element in rest.prefix(perSlice) { visit(element) }

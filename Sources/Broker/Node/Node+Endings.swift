@@ -7,7 +7,7 @@ extension Node {
         var taken = Unacked()
         swap(&taken, &unacked)
         let returning = Returning(taken, consumers, exceptPending: exceptPending)
-        guard givenBack < Limits.sliceEntries else { return later(.giveBack(returning)) }
+        guard givenBack < slice(Limits.sliceEntries) else { return later(.giveBack(returning)) }
         givenBack += count
         if !returning.continueReturning(in: self) { later(.giveBack(returning)) }
     }
@@ -18,14 +18,15 @@ extension Node {
         // order-free: an array
         var ending = consumers.filter { !$0.isCancelled }.map { (consumer: $0, queue: $0.queue) }[...]
         for (consumer, queue) in ending { queue.cancel(consumer) }
+        let count = slice(Limits.consumersPerSlice)
         inSlices { node in
-            for (consumer, queue) in ending.prefix(Limits.consumersPerSlice) {
+            for (consumer, queue) in ending.prefix(count) {
                 queue.remove(consumer)
                 node.letGo(of: queue)
                 if queue.isForReplies { node.endReplies(to: queue) }
                 if queue.isAbandoned { node.submit(.reap(queueID: queue.id), from: .node, in: queue.virtualHost) }
             }
-            ending = ending.dropFirst(Limits.consumersPerSlice)
+            ending = ending.dropFirst(count)
             return ending.isEmpty
         }
     }
@@ -39,12 +40,13 @@ extension Node {
     func tellConsumers(of queue: Queue) {
         let relayed = queue.relayed
         var ending = queue.consumers.all[...]
+        let count = slice(Limits.consumersPerSlice)
         inSlices { [queue] _ in
-            for consumer in ending.prefix(Limits.consumersPerSlice)
+            for consumer in ending.prefix(count)
             where !consumer.isCancelled && relayed?.willTellEnd(of: consumer) != true {
                 consumer.channel.queueDeleted(under: consumer)
             }
-            ending = ending.dropFirst(Limits.consumersPerSlice)
+            ending = ending.dropFirst(count)
             // Using `queue` here keeps it alive: its consumers do not.
             return ending.isEmpty || queue.consumers.isEmpty
         }

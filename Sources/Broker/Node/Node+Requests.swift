@@ -40,8 +40,8 @@ extension Node {
     func carryOutRequests() {
         guard takesRequests else { return }
         applyProposals()
-        var budget = Limits.sliceEntries
-        for _ in 0..<Limits.requestsPerTick {
+        var budget = slice(Limits.sliceEntries)
+        for _ in 0..<slice(Limits.requestsPerTick) {
             guard budget > 0, let pending = requests.popFirst() else { return }
             let classic = pending.request.queueName.flatMap { pending.virtualHost.queuesByName[$0]?.classic }
             if let classic, !classic.catchUp(before: pending, budget: &budget) { continue }
@@ -65,9 +65,7 @@ extension Node {
     /// Proposes a topology change for the control plane.
     func change(_ change: TopologyChange, completed: @escaping (Answer) -> Void) {
         guard isServing else { return completed(.failed(.notServing(configuration.name))) }
-        lastControl += 1
-        controlAnswers[lastControl] = completed
-        proposals.append(Proposal(change: change, origin: .control(lastControl)))
+        proposals.append(Proposal(change: change, origin: .control(expectAnswer(completed))))
     }
 
     /// Queues a topology change; the request is answered when the change has been applied.
@@ -127,6 +125,8 @@ extension Node {
                 queue.putBack(entry)
             }
         case .control(let number):
+            // A caller that has changed a policy relies on it from now on.
+            if policyRollout.isRunning, case .done = answer { return policyRollout.answerWhenFinished(number) }
             answerControl(number, answer)
         case .node, .check:
             break

@@ -55,8 +55,7 @@ extension Node {
         guard let queue = queue(id: id), let classic = queue.stored, classic.useIsDue() else { return }
         // Try again later if the deletion fails now.
         classic.watchUse(again: now.advanced(milliseconds: Limits.unusedRetryMilliseconds))
-        // While this node does not serve clients, it carries out no requests: they would pile up.
-        guard isServing else { return }
+        guard areLimitsFinal else { return }
         submit(.reap(queueID: id), from: .check, in: queue.virtualHost)
     }
 

@@ -57,6 +57,8 @@ public final class Node {
     var retired: [UInt64: Queue] = [:]
     private(set) var exclusiveQueues: [ConnectionID: [UInt64]] = [:]
 
+    let policyRollout = PolicyRollout()
+
     /// Its members of Raft groups.
     let replicas = Replicas()
     /// Its quorum queues.
@@ -296,7 +298,7 @@ public final class Node {
         self.now = now
         isTicking = true
         givenBack = 0
-        deadLetters.begin()
+        deadLetters.begin(messages: slice(Limits.deadLettersPerTick))
         fireTimers()
         checkMemory()
         carryOutRequests()
@@ -314,7 +316,8 @@ public final class Node {
         isTicking = false
         noteActivity()
         return TickOutcome(
-            hasMore: (!requests.isEmpty && takesRequests) || !tasks.isEmpty || !scheduled.isEmpty || !dirty.isEmpty
+            hasMore: (!(requests.isEmpty && proposals.isEmpty) && takesRequests) || !tasks.isEmpty || !scheduled.isEmpty
+                || !dirty.isEmpty
                 || !overLength.isEmpty || hasMoreToCool || quorum.isBusy || rollForward.isDue
                 || cluster?.mirrors.isBusy == true || queueCensus.isRunning,
             nextDeadline: earliestDeadline)
@@ -330,7 +333,7 @@ public final class Node {
     }
 
     private func deliver() {
-        var budget = Limits.deliveriesPerTick
+        var budget = slice(Limits.deliveriesPerTick)
         var turns = scheduled.count
         var index = 0
         while index < scheduled.count, turns > 0, budget > 0 {
@@ -369,6 +372,10 @@ public final class Node {
     }
 
     // MARK: Tasks in slices
+
+    /// The size of a slice of work that usually has this size; see `NodeConfiguration.maxSlice`.
+    @inline(__always)
+    func slice(_ size: Int) -> Int { min(size, configuration.maxSlice) }
 
     func later(_ task: SliceTask) {
         tasks.append(task)

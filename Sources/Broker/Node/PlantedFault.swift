@@ -25,5 +25,11 @@
         case forgetPreparations
         /// A classic queue delivers as new what it may have delivered before a crash, or under another leader.
         case forgetMarks
+        /// Queues expire and drop messages while they may still have an earlier policy.
+        case actOnEarlierPolicies
+        /// A quorum queue takes every dead letter that waits for room, as if each were the only one.
+        case promiseRoomTwice
+        /// A full quorum queue that refuses publishes drops its oldest messages for those of a transaction.
+        case dropForCommits
     }
 #endif

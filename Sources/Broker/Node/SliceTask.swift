@@ -35,7 +35,7 @@ final class Remains {
 
     /// Releases one slice; returns whether nothing is left.
     func releaseSome(in node: Node) -> Bool {
-        var budget = Limits.sliceEntries
+        var budget = node.slice(Limits.sliceEntries)
         while budget > 0, !remains.ready.isEmpty {
             node.store.forget(remains.ready.first)
             remains.ready.removeFirst()
@@ -74,7 +74,7 @@ final class Returning {
 
     /// Requeues or settles one slice; returns whether nothing is left.
     func continueReturning(in node: Node) -> Bool {
-        for _ in 0..<Limits.sliceEntries {
+        for _ in 0..<node.slice(Limits.sliceEntries) {
             guard let delivery = unacked.popFirst() else { return true }
             if exceptPending, delivery.state == .pending { continue }
             var settlement = Settlement.requeue

@@ -7,9 +7,20 @@ extension Node {
     /// reference to its record.
     @inline(__always) @discardableResult
     func publish(_ publish: Publish, from publisher: Publisher) -> PublishOutcome {
+        count(publish)
+        return place(publish, from: publisher)
+    }
+
+    @inline(__always)
+    func count(_ publish: Publish) {
         counters.publish &+= 1
         publish.route.exchange.counters.publishIn &+= 1
         publish.route.exchange.counters.publishOut &+= UInt64(publish.queues.count)
+    }
+
+    /// `publish` without the counters.
+    @inline(__always)
+    func place(_ publish: Publish, from publisher: Publisher) -> PublishOutcome {
         if let record = publish.message.record, !isPlain(publish.route) {
             deliverReplies(of: publish)
             if !isLocal(publish) {
@@ -52,9 +63,11 @@ extension Node {
                 if case .notice = publisher {
                     relayed.notify(record, publish.message, to: queues)
                 } else {
-                    relayed.publish(record, publish.message, to: queues, from: channel, number: number)
+                    relayed.publish(
+                        record, publish.message, to: queues, from: channel, number: number, kind: publish.route.kind)
                 }
-            case .quorum(let quorum): quorum.publish(record, publish.message, from: channel, number: number)
+            case .quorum(let quorum):
+                quorum.publish(record, publish.message, from: channel, number: number, kind: publish.route.kind)
             }
         }
         store.release(record)
@@ -89,7 +102,7 @@ extension Node {
                 isPersistent: publish.message.isPersistent, isDeadLetter: !publisher.mustArrive(on: publish.route),
                 targets: ids)
             if case .commit(let end, _) = publisher {
-                end.post(letter, to: outbox, isDeadLetter: publish.route.isDeadLetter)
+                end.post(letter, to: outbox, isDeadLetter: publish.route.kind == .deadLetter)
             } else if let committing {
                 // A commit has caused the dead letter, and hands it over with its own messages.
                 committing.post(letter, to: outbox, isDeadLetter: true)
@@ -110,7 +123,11 @@ extension Node {
             return .settled
         }
         if publish.route.mayRefuse, isRefused(publish, from: publisher) {
-            enqueueWhereRoom(record, of: publish)
+            if publish.route.kind == .keptDeadLetter {
+                store.release(record)
+            } else {
+                enqueueWhereRoom(record, of: publish)
+            }
             return .refused
         }
         return put(record, message, into: publish.queues) ? .mustBeDurable : .settled
@@ -118,6 +135,9 @@ extension Node {
 
     private func isRefused(_ publish: Publish, from publisher: Publisher) -> Bool {
         guard !publisher.mustArrive(on: publish.route) else { return false }
+        if publish.route.kind == .keptDeadLetter {
+            return publish.queues.contains { $0.classic?.isFull(forBodyBytes: publish.message.bodyBytes) == true }
+        }
         // Other publishers may be in the middle of a queue's deliveries.
         if case .client = publisher {
             for queue in publish.queues { queue.classic?.makeRoom(forBodyBytes: publish.message.bodyBytes) }

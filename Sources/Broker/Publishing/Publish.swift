@@ -16,6 +16,16 @@ struct Publish {
     }
 }
 
+/// What a full queue does with a message.
+enum PublishKind: UInt16 {
+    /// The queue follows its overflow mode, but takes the message of a commit in any case.
+    case ordinary
+    /// The queue follows its overflow mode, also in a commit.
+    case deadLetter
+    /// The queue refuses it in every overflow mode, and its source offers it again later.
+    case keptDeadLetter
+}
+
 /// A message in the node's store, with the properties that queues must know.
 struct PublishedMessage {
     /// Carries one reference. Nil if the message was not stored, because no queue takes it and it need not be returned.
@@ -33,7 +43,7 @@ struct PublishedMessage {
 enum Publisher {
     /// A client, outside a transaction.
     case client(Channel)
-    /// The management API.
+    /// The node itself, which waits for a confirm: for the management API, or for a dead letter that its queue keeps.
     case control
     /// The node itself, which waits for no answer: for a copy of the firehose, or for a direct reply.
     case notice
@@ -51,12 +61,12 @@ enum Publisher {
         }
     }
 
-    /// Whether no queue may refuse the message; see `TransactionEnd.mustArrive`. Other dead letters travel in commits too,
-    /// but could grow a full queue without limit.
+    /// Whether no queue may refuse the message; a client's commit must not lose a part. Dead letters travel in commits
+    /// too, but could grow a full queue without limit.
     @inline(__always)
     func mustArrive(on route: Route) -> Bool {
         guard case .commit(let end, _) = self else { return false }
-        return end.mustArrive && !route.isDeadLetter
+        return end.channel != nil && route.kind == .ordinary
     }
 }
 

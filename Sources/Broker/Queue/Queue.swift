@@ -28,6 +28,8 @@ final class Queue {
     /// Limits from the queue's arguments and its policy.
     @exclusivity(unchecked) var limits: QueueLimits
     var policyChoice = PolicyChoice()
+    /// The policy that `limits` and the dead-letter target come from.
+    var appliedPolicy: Policy?
     /// Dead-letter exchange and routing key from the arguments and the policy; nil without an exchange.
     var deadLetterTarget: DeadLetterTarget?
     /// Leader and mirrors according to the metadata; nil if the queue has never had mirrors.

@@ -53,8 +53,17 @@ extension Policy {
 }
 
 extension Queue {
-    /// Applies a changed policy. Messages in the queue keep their expiry time, as in RabbitMQ.
-    func policyChanged(to policy: Policy?) {
+    /// The policy that counts for the queue, merged with its operator policy; nil without any.
+    var policy: Policy? {
+        policyChoice.current(in: virtualHost.policies, for: name, settings.isQuorum ? .quorumQueue : .classicQueue)
+    }
+
+    /// Applies the policy if it has changed. Messages in the queue keep their expiry time, as in RabbitMQ.
+    func applyPolicy() {
+        let policy = policy
+        guard policy != appliedPolicy else { return }
+        appliedPolicy = policy
+        node.cluster?.mirrors.review()
         let arguments = settings.arguments
         let declared = try? QueueLimits(arguments, queue: name, virtualHost: virtualHost.name)
         limits = (declared ?? .none).merged(with: policy, arguments: arguments)

@@ -69,7 +69,7 @@ extension Node {
         var policy: Policy?
         // The policy was checked when it was set.
         if case .operatorPolicy(let info)? = host.settings[.operatorPolicy, name] { policy = try? Policy(info) }
-        if host.policies.setOperator(policy, named: name) { tellPolicies(in: host) }
+        if host.policies.setOperator(policy, named: name) { policyRollout.restart(in: self) }
     }
 
     // MARK: Guest

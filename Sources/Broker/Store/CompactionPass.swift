@@ -124,7 +124,7 @@ final class CompactionPass {
             return
         }
         let start = node.store.journal.appended
-        var records = Limits.rewrittenPerSlice
+        var records = node.slice(Limits.rewrittenPerSlice)
         var bytes = Limits.rewrittenBytesPerSlice
         while nextRecord < contents.recordCount, records > 0, bytes > 0 {
             let written = contents.withRecord(nextRecord) { write($0, in: node) }

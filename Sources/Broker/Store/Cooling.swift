@@ -17,7 +17,7 @@ final class Cooling {
     /// Cools a slice of ready messages; the queues take turns. Returns whether there is more to do.
     func coolSome() -> Bool {
         let node: Node = store.node
-        var budget = Limits.cooledPerTick
+        var budget = node.slice(Limits.cooledPerTick)
         let hasMore = node.rollForward.cool(&budget)
         let queues = node.queueList.slots
         guard !queues.isEmpty else { return hasMore }

@@ -28,7 +28,7 @@ final class Packing {
         var place = PackingPlace()
         store.node.later(
             .control { [self] node in
-                var budget = Limits.sliceEntries
+                var budget = node.slice(Limits.sliceEntries)
                 while let next = queues.first, budget > 0 {
                     budget -= 1
                     if let queue = next, !queue.isDeleted, queue.stored?.pack(from: &place, budget: &budget) == false {

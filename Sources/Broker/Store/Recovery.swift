@@ -285,6 +285,7 @@ private final class Recovery {
 
     /// Puts the messages into their queues. Messages without a queue are discarded.
     private func finish() {
+        node.policyRollout.finish(in: node)
         node.joinQuorumQueues()
         for (id, messages) in messages.sorted(by: { $0.key < $1.key }) {
             // New queues must get higher ids than all in the journal.

@@ -60,7 +60,7 @@ final class TopologyJournal {
     func beginRewrite() {
         guard rewrite == nil else { return }
         rewrite = Rewrite(floor: store.journal.segment, changes: store.node.durableTopology[...])
-        store.node.later(.control { [self] _ in continueRewrite(atMost: Limits.listedPerSlice) })
+        store.node.later(.control { [self] in continueRewrite(atMost: $0.slice(Limits.listedPerSlice)) })
         store.node.wakeUnlessTicking()
     }
 

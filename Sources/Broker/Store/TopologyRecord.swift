@@ -6,7 +6,7 @@ internal import Management
 enum TopologyRecord {
     private enum Change: UInt8 {
         case declareVirtualHost = 1, deleteVirtualHost, declareExchange, deleteExchange, declareQueue, deleteQueue, bind
-        case unbind, setPolicy, clearPolicy, setSetting, clearSetting
+        case unbind, setPolicy, clearPolicy, setSetting, clearSetting, importing
     }
 
     static func encode(_ change: TopologyChange, index: UInt64) -> [UInt8] {
@@ -51,6 +51,11 @@ enum TopologyRecord {
         case .clearSetting(let id):
             begin(.clearSetting, id.vhost)
             SettingRecord.write(id, to: &writer)
+        case .importing(let id, let isOver):
+            begin(.importing, "")
+            writer.write(id.node)
+            writer.write(id.request)
+            writer.write(isOver ? 1 as UInt8 : 0)
         }
         return Array(writer.bytes)
     }
@@ -117,6 +122,9 @@ enum TopologyRecord {
             return (index, .clearPolicy(virtualHost: host, name: try reader.readShortString()))
         case .setSetting: return (index, .setSetting(try SettingRecord.read(vhost: host, from: &reader)))
         case .clearSetting: return (index, .clearSetting(try SettingRecord.readID(vhost: host, from: &reader)))
+        case .importing:
+            let id = ImportID(node: try reader.readUInt32(), request: try reader.readUInt64())
+            return (index, .importing(id, isOver: try reader.readUInt8() != 0))
         case .bind, .unbind:
             let exchange = try reader.readShortString()
             let isQueue = try reader.readUInt8() == 0

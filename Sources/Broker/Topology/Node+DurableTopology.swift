@@ -26,6 +26,7 @@ extension Node {
         case .setPolicy(let name, let policy): return host(name).map { $0.policies[policy.name] != policy } ?? false
         case .clearPolicy(let name, let policy): return host(name)?.policies[policy] != nil
         case .setSetting, .clearSetting: return true
+        case .importing: return false
         }
     }
 

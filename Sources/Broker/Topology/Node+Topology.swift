@@ -28,8 +28,16 @@ extension Node {
                 return try bind(in: virtualHost(host), exchange, binding)
             case .unbind(let host, let exchange, let binding):
                 return try unbind(in: virtualHost(host), exchange, binding)
-            case .setPolicy(let host, let policy): return setPolicy(policy, in: try virtualHost(host))
-            case .clearPolicy(let host, let name): return clearPolicy(name, in: try virtualHost(host))
+            case .setPolicy(let host, let policy):
+                if try virtualHost(host).policies.set(policy) { policyRollout.restart(in: self) }
+                return .done
+            case .clearPolicy(let host, let name):
+                // Clearing a missing policy succeeds: the endpoint has checked before that it exists.
+                if try virtualHost(host).policies.clear(name) { policyRollout.restart(in: self) }
+                return .done
+            case .importing(let id, let isOver):
+                policyRollout.importing(id, isOver: isOver, now: now)
+                return .done
             case .setSetting(let setting): return try set(setting)
             case .clearSetting(let id): return try clear(id)
             }
@@ -58,7 +66,7 @@ extension Node {
         var names = host.queuesByName.sortedNames
         later(
             .control { node in
-                for _ in 0..<Limits.listedPerSlice {
+                for _ in 0..<node.slice(Limits.listedPerSlice) {
                     guard let name = names.popLast() else { return true }
                     guard let queue = host.queuesByName[name] else { continue }
                     host.removeQueue(name)
@@ -76,10 +84,8 @@ extension Node {
             try checkEquivalent(known, settings, host)
             return .done
         }
-        let exchange = Exchange(name: name, settings: settings)
-        host.add(exchange)
+        host.add(Exchange(name: name, settings: settings))
         topologyVersion += 1
-        tellPolicy(to: exchange, in: host)
         return .done
     }
 
@@ -151,7 +157,7 @@ extension Node {
         host.add(queue)
         topologyVersion += 1
         register(queue)
-        tellPolicy(to: queue)
+        queue.applyPolicy()
         beginMirrors(of: queue)
         return .declared(queue: name, messages: 0, consumers: 0)
     }

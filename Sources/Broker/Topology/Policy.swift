@@ -163,8 +163,6 @@ struct Policies {
 struct PolicyChoice {
     /// The last result, and the version of the policies that it is valid for.
     private var found: (version: UInt64, policy: Policy?)?
-    /// The policy that was last applied to the object (`Node.policyChanged`).
-    var told: Policy?
 
     /// The policy that counts now.
     mutating func current(in policies: Policies, for name: String, _ subject: PolicySubject) -> Policy? {

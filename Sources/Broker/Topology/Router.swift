@@ -18,8 +18,7 @@ final class Route {
     let version: UInt64
     /// Whether another node has chosen the queues.
     let isRelayed: Bool
-    /// Whether the messages are dead letters from another node.
-    let isDeadLetter: Bool
+    let kind: PublishKind
     /// The routing keys that are addresses of channels; see `DirectReplies.swift`.
     let replies: [ReplyAddress]
     /// The last connection whose user was found to be allowed to publish here.
@@ -27,19 +26,19 @@ final class Route {
 
     init(
         key: [UInt8], virtualHost: VirtualHost, exchange: Exchange, queues: [Queue], dependsOnHeaders: Bool,
-        version: UInt64, isRelayed: Bool = false, isDeadLetter: Bool = false, replies: [ReplyAddress] = []
+        version: UInt64, isRelayed: Bool = false, kind: PublishKind = .ordinary, replies: [ReplyAddress] = []
     ) {
         self.key = key
         self.virtualHost = virtualHost
         self.exchange = exchange
         self.queues = queues
         self.dependsOnHeaders = dependsOnHeaders
-        mayRefuse = dependsOnHeaders || queues.contains { $0.limits.rejectsPublishes }
+        mayRefuse = dependsOnHeaders || kind == .keptDeadLetter || queues.contains { $0.limits.rejectsPublishes }
         mayLeaveNode = dependsOnHeaders || !replies.isEmpty || queues.contains { !$0.isLocal }
         isMirrored = dependsOnHeaders || queues.contains { $0.mirrorLeader != nil }
         self.version = version
         self.isRelayed = isRelayed
-        self.isDeadLetter = isDeadLetter
+        self.kind = kind
         self.replies = replies
     }
 

@@ -18,6 +18,14 @@ enum TopologyChange {
     case clearPolicy(virtualHost: String, name: String)
     case setSetting(Setting)
     case clearSetting(Setting.ID)
+    /// An import of definitions begins, goes on, or is over; see `Node.areLimitsFinal`.
+    case importing(ImportID, isOver: Bool)
+}
+
+/// Names an import by the node that carries it out, and the number of its request there.
+struct ImportID: Equatable {
+    let node: UInt32
+    let request: UInt64
 }
 
 /// A change and its index in the metadata.

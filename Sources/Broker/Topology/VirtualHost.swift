@@ -149,7 +149,7 @@ final class VirtualHost {
                 case .exchange(let name): reach(exchanges[name])
                 }
             }
-            if destinations.isEmpty, let name = next.alternate { reach(exchanges[name]) }
+            if destinations.isEmpty, let name = next.alternate(under: policies) { reach(exchanges[name]) }
         }
         return (found, usedHeaders)
     }

@@ -53,8 +53,7 @@ final class TransactionEnd: CommitWaiter {
     let channel: ChannelReference?
     /// The node that handed over these transactions; nil for a client's.
     private let origin: UInt32?
-    /// Whether full queues must take its messages too. A client's commit must not lose a part.
-    let mustArrive: Bool
+
     private let ended: ((_ isWhole: Bool) -> Void)?
     private var phase = Phase.new
 
@@ -98,19 +97,19 @@ final class TransactionEnd: CommitWaiter {
     convenience init(
         _ transaction: Transaction, isCommit: Bool, of channel: ChannelReference, from origin: UInt32? = nil
     ) {
-        self.init(transaction, isCommit, channel, origin, mustArrive: true, ended: nil)
+        self.init(transaction, isCommit, channel, origin, ended: nil)
     }
 
     /// A commit of the node itself. `ended` is called once every part is durable, or may be lost.
     convenience init(
-        committing transaction: Transaction, mustArrive: Bool = false, ended: @escaping (_ isWhole: Bool) -> Void
+        committing transaction: Transaction, ended: @escaping (_ isWhole: Bool) -> Void
     ) {
-        self.init(transaction, true, nil, nil, mustArrive: mustArrive, ended: ended)
+        self.init(transaction, true, nil, nil, ended: ended)
     }
 
     private init(
         _ transaction: Transaction, _ isCommit: Bool, _ channel: ChannelReference?, _ origin: UInt32?,
-        mustArrive: Bool, ended: ((Bool) -> Void)?
+        ended: ((Bool) -> Void)?
     ) {
         publishes = transaction.publishes[...]
         settlements = transaction.settlements[...]
@@ -118,7 +117,6 @@ final class TransactionEnd: CommitWaiter {
         self.isCommit = isCommit
         self.channel = channel
         self.origin = origin
-        self.mustArrive = mustArrive
         self.ended = ended
     }
 
@@ -208,7 +206,7 @@ final class TransactionEnd: CommitWaiter {
         if isJournaled(in: node) {
             // Wait for the disk and for mirrors, as a publisher would.
             if node.isDiskBehind { return waitForBacklog(in: node) }
-            if mayTakeSeveralTicks { number = node.store.openCommit() }
+            if mayTakeSeveralTicks(in: node) { number = node.store.openCommit() }
         }
         phase = .applying
         return applySlice(in: node)
@@ -253,7 +251,7 @@ final class TransactionEnd: CommitWaiter {
             for case let leader? in publish.queues.map(\.mirrorLeader)
             where !changedBefore.contains(where: { $0 === leader }) { changedBefore.append(leader) }
             publish.queues.removeAll { $0.isLocal }
-            if publish.route.isDeadLetter, !publish.queues.isEmpty {
+            if publish.route.kind == .deadLetter, !publish.queues.isEmpty {
                 moved.append(publish)
             } else if let record = publish.message.record {
                 node.store.release(record)
@@ -263,9 +261,9 @@ final class TransactionEnd: CommitWaiter {
     }
 
     /// Whether the commit may take more than one tick.
-    private var mayTakeSeveralTicks: Bool {
+    private func mayTakeSeveralTicks(in node: Node) -> Bool {
         let size = publishes.reduce(settlements.count) { $0 + max(1, $1.queues.count) }
-        return size > Limits.sliceEntries || settlements.contains(where: isDeadLetter)
+        return size > node.slice(Limits.sliceEntries) || settlements.contains(where: isDeadLetter)
     }
 
     /// Whether a settlement dead-letters its message, for which the tick may have no budget left.
@@ -310,14 +308,10 @@ final class TransactionEnd: CommitWaiter {
     private func apply(in node: Node) -> Progress {
         // Nil if the channel is closed. It has then given back its deliveries, except those that a commit settles.
         let channel = openChannel(in: node)
-        var budget = Limits.sliceEntries
+        var budget = node.slice(Limits.sliceEntries)
         while budget > 0, var publish = publishes.popFirst() {
             budget -= max(1, publish.queues.count)
-            if publish.queues.contains(where: \.isDeleted) {
-                publish.replaceDeletedQueues()
-                // A quorum queue must keep such a dead letter.
-                if publish.queues.isEmpty, mustArrive, self.channel == nil { isIncomplete = true }
-            }
+            if publish.queues.contains(where: \.isDeleted) { publish.replaceDeletedQueues() }
             if !isCommit {
                 if let record = publish.message.record { node.store.release(record) }
             } else if publish.message.isMandatory, publish.queues.isEmpty {
@@ -476,7 +470,7 @@ final class TransactionEnd: CommitWaiter {
     /// done, or waits for a long body.
     private func forwardSlice(in node: Node) -> Bool {
         let channel = openChannel(in: node)
-        for _ in 0..<min(returns.count, Limits.sliceEntries) {
+        for _ in 0..<min(returns.count, node.slice(Limits.sliceEntries)) {
             if let channel, channel.sending != nil {
                 // The body of the previous return is going out. Nothing else may be sent on the channel until then.
                 channel.heldEnd = self
@@ -485,7 +479,7 @@ final class TransactionEnd: CommitWaiter {
             carryOut(returns.removeFirst(), from: channel, in: node)
         }
         guard returns.isEmpty else { return false }
-        for _ in 0..<min(forwarded.count, Limits.sliceEntries) {
+        for _ in 0..<min(forwarded.count, node.slice(Limits.sliceEntries)) {
             forward(forwarded.removeFirst(), on: channel, in: node)
         }
         guard forwarded.isEmpty else { return false }

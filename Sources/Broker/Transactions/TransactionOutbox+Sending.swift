@@ -14,7 +14,7 @@ extension TransactionOutbox {
         }
         var next = first
         defer { if case .sending = phase { phase = .sending(next: next) } }
-        let end = min(steps.count, first + Limits.sliceEntries)
+        let end = min(steps.count, first + node.slice(Limits.sliceEntries))
         while next < end {
             // `hasRoom` goes on with the rest.
             guard !relay.isBackedUp else { return }
@@ -50,7 +50,7 @@ extension TransactionOutbox {
             node.store.memory.retain(entry.record)
             relay.outbox.append(
                 entry.record, bodyBytes: Int(entry.bodyBytes), for: Array(targets), on: channel.number,
-                isDeadLetter: letter.isDeadLetter)
+                kind: letter.isDeadLetter ? .deadLetter : .ordinary)
         }
         relay.noteSending()
         return true
@@ -103,7 +103,8 @@ extension TransactionOutbox {
                     _ = node.store.withJournaledBytes(of: entry.record) {
                         batch.add(
                             QuorumLetter(
-                                transaction: transaction, isPersistent: letter.isPersistent, lifetime: letter.lifetime),
+                                transaction: transaction, isPersistent: letter.isPersistent, lifetime: letter.lifetime,
+                                isDeadLetter: letter.isDeadLetter),
                             $0)
                     }
                 }

@@ -153,7 +153,9 @@ final class TransactionOutbox: CommitWaiter {
         phase = .sending(next: 0)
         var bytes = 0
         var place = slips.ready.firstPlace(from: done + 1) { $0.sequence }
-        while place < slips.ready.count, steps.count < Limits.rolledForwardSteps, bytes < Limits.rolledForwardBytes {
+        while place < slips.ready.count, steps.count < node.slice(Limits.rolledForwardSteps),
+            bytes < Limits.rolledForwardBytes
+        {
             let slip = slips.ready[place]
             guard slip.sequence <= durable else { break }
             guard !slip.isCold else {
@@ -309,7 +311,7 @@ final class TransactionOutbox: CommitWaiter {
 
     /// Removes the messages that have been sent, in slices.
     private func settle(from first: Int) {
-        let end = min(steps.count, first + Limits.sliceEntries)
+        let end = min(steps.count, first + node.slice(Limits.sliceEntries))
         for step in steps[first..<end] {
             // Transient messages are gone after a restart.
             guard case .letter(let letter, _) = step, letters.entry(letter.sequence) != nil else { continue }

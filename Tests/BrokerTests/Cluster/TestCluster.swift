@@ -47,6 +47,7 @@ final class TestCluster {
     private let snapshotSliceBytes: Int
     private let warmBytes: Int?
     private let memoryLimit: Int
+    private let maxSlice: Int
     /// A bug planted in every node that starts from now on.
     var fault: Broker.PlantedFault?
     /// Transit time in milliseconds. Bytes on one link keep their order.
@@ -64,11 +65,12 @@ final class TestCluster {
     /// Starts all nodes and waits until they serve.
     init(
         nodes: Int = 3, snapshotEntries: Int = 4096, snapshotSliceBytes: Int = 1 << 19, warmBytes: Int? = nil,
-        memoryLimit: Int = 1 << 30
+        memoryLimit: Int = 1 << 30, maxSlice: Int = .max
     ) throws {
         (self.snapshotEntries, self.snapshotSliceBytes) = (snapshotEntries, snapshotSliceBytes)
         self.warmBytes = warmBytes
         self.memoryLimit = memoryLimit
+        self.maxSlice = maxSlice
         numbers = 1...nodes
         recorders = numbers.map { _ in TimelineRecorder() }
         members = numbers.map { Member(UInt32($0), in: self) }
@@ -102,12 +104,13 @@ final class TestCluster {
             transport: member)
         cluster.recorder = recorders[number - 1]
         cluster.snapshotEntries = snapshotEntries
-        let (sliceBytes, warmBytes, memoryLimit) = (snapshotSliceBytes, warmBytes, memoryLimit)
+        let (sliceBytes, warmBytes, memoryLimit, maxSlice) = (snapshotSliceBytes, warmBytes, memoryLimit, maxSlice)
         let (node, found) = try member.disk.start(salvages: salvages, isGone: isGone, now: now) {
             $0.cluster = cluster
             $0.snapshotSliceBytes = sliceBytes
             $0.warmBytes = warmBytes
             $0.memoryLimit = memoryLimit
+            $0.maxSlice = maxSlice
             $0.name = cluster.names[number - 1]
             $0.seed = UInt64(number)
         }
@@ -274,7 +277,7 @@ final class TestCluster {
             }
             for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) {
                 lines.append("queue \(queue.id) \(queue.name) \(queue.settings)")
-                lines.append("policy of \(queue.name) \(try node(number).effectivePolicy(of: queue)?.name ?? "none")")
+                lines.append("policy of \(queue.name) \(queue.policy?.name ?? "none")")
             }
         }
         return lines.joined(separator: "\n")

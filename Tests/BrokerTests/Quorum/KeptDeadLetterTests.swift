@@ -36,19 +36,41 @@ struct KeptDeadLetterTests {
         #expect(cluster.drain(client, "dead") == ["m0", "m1", "m2"])
     }
 
-    @Test("dead letters wait while their queue is full", arguments: ["classic", "quorum"])
-    func fullQueue(type: String) throws {
-        let limits: FieldTable = [
-            "x-queue-type": .string(type), "x-max-length": .int32(2), "x-overflow": .string("reject-publish"),
+    @Test(
+        "dead letters wait while their queue is full, whatever its type, its overflow mode and its node",
+        arguments: ["classic", "quorum"],
+        [("reject-publish", 1), ("reject-publish", 3), ("drop-head", 1), ("drop-head", 3)])
+    func fullQueue(type: String, target: (overflow: String, node: Int)) throws {
+        var limits: FieldTable = [
+            "x-queue-type": .string(type), "x-max-length": .int32(2), "x-overflow": .string(target.overflow),
         ]
+        if type == "quorum" { limits["x-quorum-initial-group-size"] = .int32(1) }
         let declare = QueueDeclare(queue: "dead", durable: true, arguments: limits)
-        #expect(cluster.ask(try cluster.client(1), declare) == "queue.declare-ok")
+        #expect(cluster.ask(try cluster.client(target.node), declare) == "queue.declare-ok")
         cluster.run(3_500)
         #expect(kept == 1)
         var bodies = cluster.drain(client, "dead")
         #expect(cluster.run { kept == 0 })
         bodies += cluster.drain(client, "dead")
         #expect(bodies == ["m0", "m1", "m2"])
+    }
+
+    @Test("a waiting consumer makes room for one dead letter, not for all", arguments: ["reject-publish", "drop-head"])
+    func waitingConsumer(overflow: String) throws {
+        let limits: FieldTable = [
+            "x-queue-type": .string("quorum"), "x-max-length": .int32(1), "x-overflow": .string(overflow),
+        ]
+        let consumer = try cluster.client(3)
+        consumer.send(QueueDeclare(queue: "dead", durable: true, arguments: limits), 1)
+        consumer.send(BasicQos(prefetchCount: 1), 1)
+        consumer.send(BasicConsume(queue: "dead", consumerTag: "c"), 1)
+        cluster.run(3_500)
+        #expect(consumer.bodies == ["m0"] && kept == 1)
+        for tag in 1...2 {
+            consumer.send(BasicAck(deliveryTag: UInt64(tag)), 1)
+            #expect(cluster.run { consumer.bodies.count > tag })
+        }
+        #expect(consumer.bodies == ["m0", "m1", "m2"])
     }
 
     @Test("kept dead letters count for the length limit until a purge drops them")

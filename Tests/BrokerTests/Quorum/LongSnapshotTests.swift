@@ -84,7 +84,7 @@ struct LongSnapshotTests {
         try cluster.change(2, .setPolicy(virtualHost: "/", policy))
         #expect(cluster.run { cluster.members[0].member("q")?.machine.readyCount == 1 })
         try cluster.change(2, .clearPolicy(virtualHost: "/", name: "p"))
-        #expect(cluster.run { cluster.members[0].member("q")?.machine.limits == QuorumLimits() })
+        #expect(cluster.run { cluster.members[0].member("q")?.machine.limits.limitsLength == false })
         let client = try cluster.client(2)
         #expect(cluster.ask(client, ConfirmSelect()) == "confirm.select-ok")
         client.forgetFrames()

@@ -32,15 +32,33 @@ struct QuorumTransactionTests {
         #expect(machine.readyCount == 2)
     }
 
-    @Test("what was committed is not refused where there is no room: the oldest go")
+    @Test("a commit takes a queue that refuses publishes above its limit, and drops nothing")
     func noVeto() {
         let queue = TestQuorumQueue(QuorumLimits(maxLength: 2, rejectsPublishes: true))
-        queue.send { $0.enqueue("old", "older") }
+        queue.send { $0.enqueue("x", "y") }
         queue.send { $0.transactions([(1, "a"), (1, "b")]) }
         #expect(queue.refused == [])
-        #expect(queue.readyCount == 2)
         queue.send { $0.attach(1) }
-        #expect(queue.deliveries.map { $0.suffix(1) } == ["a", "b"])
+        #expect(queue.deliveries.map { $0.suffix(1) } == ["x", "y", "a", "b"])
+    }
+
+    @Test("a queue that refuses publishes takes dead letters only up to its limit")
+    func deadLetters() {
+        let queue = TestQuorumQueue(QuorumLimits(maxLength: 2, rejectsPublishes: true))
+        queue.send { $0.enqueue("x") }
+        queue.send { $0.transactions([(1, "a"), (1, "b")], areDeadLetters: true) }
+        queue.send { $0.attach(1) }
+        #expect(queue.deliveries.map { $0.suffix(1) } == ["x", "a"])
+    }
+
+    @Test("a commit in the log of an earlier version still drops the oldest messages: later entries rely on that")
+    func earlierLog() {
+        let queue = TestQuorumQueue(QuorumLimits(maxLength: 2, rejectsPublishes: true))
+        queue.send { $0.enqueue("x", "y") }
+        var batch = queue.batch(of: 1) { $0.transactions([(1, "a")]) }
+        batch[QuorumBatch.headerBytes + 1] &= ~QuorumBatch.Flags.keepsOldest
+        #expect(queue.machine.apply(batch, effects: &queue.effects))
+        #expect(queue.readyCount == 2)
     }
 
     @Test("transactions out of order, or without a message in them, are no batch")
@@ -62,11 +80,16 @@ struct QuorumTransactionTests {
 
 extension QuorumBatch {
     /// Appends the messages, each with its transaction's number.
-    mutating func transactions(_ messages: [(transaction: UInt64, body: String)], lifetime: UInt64? = nil) {
+    mutating func transactions(
+        _ messages: [(transaction: UInt64, body: String)], lifetime: UInt64? = nil, areDeadLetters: Bool = false
+    ) {
         transactions { batch in
             for (transaction, body) in messages {
                 TestQuorumQueue.message(body).withUnsafeBytes {
-                    batch.add(QuorumLetter(transaction: transaction, isPersistent: true, lifetime: lifetime), $0)
+                    batch.add(
+                        QuorumLetter(
+                            transaction: transaction, isPersistent: true, lifetime: lifetime,
+                            isDeadLetter: areDeadLetters), $0)
                 }
             }
         }

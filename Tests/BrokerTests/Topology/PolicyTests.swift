@@ -33,7 +33,7 @@ struct PolicyTests {
     }
 
     private func policy(of name: String) throws -> String? {
-        node.effectivePolicy(of: try queue(name))?.name
+        try queue(name).policy?.name
     }
 
     private func queue(_ name: String) throws -> Queue {
@@ -191,7 +191,7 @@ struct PolicyTests {
         #expect(host.policies["replaced"] == wide)
         for name in ["before", "afterwards, me"] {
             let queue = try #require(host.queuesByName[name])
-            #expect(again.effectivePolicy(of: queue) == wide && queue.limits.maxLength == 5)
+            #expect(queue.policy == wide && queue.limits.maxLength == 5)
         }
     }
 
@@ -216,8 +216,8 @@ struct PolicyTests {
         #expect(cluster.settle())
         for number in 1...3 {
             #expect(try cluster.dump(1) == cluster.dump(number))
-            #expect(try cluster.node(number).effectivePolicy(of: cluster.queue("q1", on: number))?.name == "b")
-            #expect(try cluster.node(number).effectivePolicy(of: cluster.queue("q30", on: number)) == counts)
+            #expect(try cluster.queue("q1", on: number).policy?.name == "b")
+            #expect(try cluster.queue("q30", on: number).policy == counts)
             #expect(try cluster.queue("q30", on: number).limits.maxLength == 5)
         }
     }

@@ -106,13 +106,14 @@ struct QuorumPolicyTests {
     func bytes() throws {
         let all = QuorumLimits(
             maxLength: .max, maxBytes: 0, rejectsPublishes: true, messageTTL: .max, deliveryLimit: .max,
-            deadLetters: true, keepsDeadLetters: true, hasSingleActiveConsumer: true)
+            deadLetters: true, keepsDeadLetters: true, hasSingleActiveConsumer: true,
+            metadataIndex: 1 << 47, isSuspended: true)
         for limits in [QuorumLimits(), all, QuorumLimits(maxBytes: 5), QuorumLimits(deliveryLimit: 0)] {
             var bytes: [UInt8] = []
             limits.append(to: &bytes)
             #expect(bytes.withUnsafeBytes { QuorumLimits($0) } == limits)
             #expect(bytes.dropLast().withUnsafeBytes { QuorumLimits($0) } == nil)
-            bytes[1] = 2
+            bytes[1] = 4
             #expect(bytes.withUnsafeBytes { QuorumLimits($0) } == nil)
         }
     }

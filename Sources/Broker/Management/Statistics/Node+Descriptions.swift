@@ -96,7 +96,7 @@ extension Node {
         info.autoDelete = queue.settings.isAutoDelete
         info.exclusive = queue.settings.exclusiveOwner != nil
         info.arguments = queue.settings.arguments.json
-        let policy = effectivePolicy(of: queue)
+        let policy = queue.policy
         info.policy = policy.flatMap { $0.name.isEmpty ? nil : $0.name }
         info.operatorPolicy = policy?.operatorName
         info.effectivePolicyDefinition = policy?.definition.json ?? [:]
@@ -170,7 +170,7 @@ extension Node {
         info.autoDelete = exchange.settings.isAutoDelete
         info.internal = exchange.settings.isInternal
         info.arguments = exchange.settings.arguments.json
-        info.policy = effectivePolicy(of: exchange, in: host)?.name
+        info.policy = exchange.policy(of: host.policies)?.name
         info.publishIn = exchange.readings.measured(exchange.counters.publishIn, \.publishIn)
         info.publishOut = exchange.readings.measured(exchange.counters.publishOut, \.publishOut)
         return info

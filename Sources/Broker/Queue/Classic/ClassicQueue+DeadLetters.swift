@@ -37,7 +37,7 @@ extension ClassicQueue {
 
     /// Whether the first message can be dropped or dead-lettered now. If not, the queue retries later.
     func canDropHead() -> Bool {
-        guard queue.deadLetters != nil, let head = firstEntry else { return true }
+        guard queue.deadLetters != nil || !node.areLimitsFinal, let head = firstEntry else { return true }
         guard node.store.failure == nil else { return false }
         guard node.mayDeadLetter, isCommitted(head) else {
             retryDeadLetteringLater()
@@ -50,9 +50,7 @@ extension ClassicQueue {
     /// Sets a timer for dead-lettering, and for the requests that wait for it.
     func retryDeadLetteringLater() {
         guard deadLettering.retry == nil else { return }
-        // Retry in the next tick if this one has no budget left, or else after a pause.
-        let pause = node.deadLetters.isTickFull ? 1 : Limits.deadLetterPauseNanoseconds
-        let deadline = Instant(nanoseconds: node.now.nanoseconds + pause)
+        let deadline = node.nextDeadLetterTry
         deadLettering.retry = deadline
         node.watch(queue, until: deadline)
     }
@@ -117,7 +115,7 @@ extension ClassicQueue {
         guard !deadLettering.isFetching else { return }
         var asked: [QueueEntry] = []
         var bytes = 0
-        _ = rejected.visit(limit: Limits.deadLettersPerTick) { entry in
+        _ = rejected.visit(limit: node.slice(Limits.deadLettersPerTick)) { entry in
             guard bytes < Limits.fetchedBytes else { return false }
             if entry.isCold {
                 asked.append(entry)

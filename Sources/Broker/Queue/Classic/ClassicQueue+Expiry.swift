@@ -5,7 +5,7 @@ extension ClassicQueue {
     func dropExpired(includingNow: Bool = false) -> Bool {
         // A mirror leaves that to its leader.
         guard queue.isLocal else { return true }
-        var budget = Limits.sliceEntries
+        var budget = node.slice(Limits.sliceEntries)
         while let expiry = firstExpiry, expiry < node.now.nanoseconds + (includingNow ? 1 : 0) {
             let isForConsumer = arrivalForConsumer.map { $0.nanoseconds <= expiry } ?? false
             guard budget > 0, !isForConsumer else {

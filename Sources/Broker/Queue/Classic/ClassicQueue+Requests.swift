@@ -30,7 +30,7 @@ extension ClassicQueue {
         }
         var postponed = pending
         postponed.wait = wait
-        if queue.deadLetters == nil {
+        if queue.deadLetters == nil, node.areLimitsFinal {
             // Dropping has used up this tick's budget, and goes on in the next.
             node.submit(postponed)
         } else {
@@ -87,7 +87,7 @@ extension ClassicQueue {
         }
         guard readyCount > 0 else { return .empty }
         if let failure = node.store.failure { throw ProtocolException(.internalError, failure.description) }
-        if reading.isUnderWay || isHeldBack {
+        if reading.isUnderWay || isHeldBack || deadLettering.retry != nil {
             queue.postpone(request, from: origin)
         } else {
             // Expired messages used up this slice: try again for the messages behind them.

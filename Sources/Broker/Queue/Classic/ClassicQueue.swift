@@ -146,21 +146,23 @@ final class ClassicQueue {
 
     // MARK: Limits
 
-    /// Whether messages with so many bytes are refused: with them the queue would be over
-    /// its limit (RabbitMQ, "Queue Length Limit": reject-publish).
-    func refuses(_ count: Int = 1, bodyBytes: Int) -> Bool {
+    /// Whether one more message would take the queue over its limit.
+    func isFull(forBodyBytes bodyBytes: Int) -> Bool {
+        limits.isOver(count: readyCount + 1, bytes: readyBytes &+ bodyBytes)
+    }
+
+    /// Whether a message is refused (RabbitMQ, "Queue Length Limit": reject-publish).
+    func refuses(bodyBytes: Int) -> Bool {
         guard limits.rejectsPublishes else { return false }
         // Waiting consumers take the ready messages in this tick.
-        guard rotation.activeCount == 0 else { return limits.isOver(count: count, bytes: bodyBytes) }
-        return limits.isOver(count: readyCount + count, bytes: readyBytes &+ bodyBytes)
+        guard rotation.activeCount == 0 else { return limits.isOver(count: 1, bytes: bodyBytes) }
+        return isFull(forBodyBytes: bodyBytes)
     }
 
     /// Lets waiting consumers take messages now, if the queue would refuse one more. That shows whether they still wait:
     /// otherwise all publishes of one read would pass the limit.
     func makeRoom(forBodyBytes bodyBytes: Int) {
-        guard limits.rejectsPublishes, limits.isOver(count: readyCount + 1, bytes: readyBytes &+ bodyBytes) else {
-            return
-        }
+        guard limits.rejectsPublishes, isFull(forBodyBytes: bodyBytes) else { return }
         var budget = Limits.deliveriesPerTurn
         deliverWaiting(budget: &budget)
         // A message with no time to live that no consumer has taken must not keep out the next one of the same read.

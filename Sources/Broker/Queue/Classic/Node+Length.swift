@@ -5,7 +5,7 @@ extension Node {
 
     func dropOverLength() {
         guard !overLength.isEmpty else { return }
-        var budget = Limits.sliceEntries
+        var budget = slice(Limits.sliceEntries)
         let queues = overLength
         overLength.removeAll(keepingCapacity: true)
         for (place, queue) in queues.enumerated() {

@@ -25,8 +25,8 @@ struct DeadLetterTurn {
 
     var isTickFull: Bool { messages <= 0 || bytes <= 0 }
 
-    mutating func begin() {
-        messages = Limits.deadLettersPerTick
+    mutating func begin(messages: Int) {
+        self.messages = messages
         bytes = Limits.deadLetterBytesPerTick
     }
 }
@@ -38,19 +38,25 @@ struct DeadLetterTurn {
 /// the message until it has arrived; see `QuorumMember+DeadLetters`. RabbitMQ promises less ("Dead Letter Exchanges":
 /// at-most-once).
 extension Node {
-    /// Whether more may be dead-lettered now: the tick has budget left, and disk and other nodes keep up. Quorum queues
-    /// need not: each has an outbox, which sends it one batch at a time and keeps the rest on the disk.
+    /// Whether more may be dead-lettered now: the tick has budget left, the targets are final, and disk and other nodes
+    /// keep up. Quorum queues need not: each has an outbox, which sends it one batch at a time and keeps the rest on the
+    /// disk.
     var mayDeadLetter: Bool {
-        !deadLetters.isTickFull && !isDiskBehind && !(cluster?.relays.isControlBackedUp ?? false)
+        !deadLetters.isTickFull && areLimitsFinal && !isDiskBehind && !(cluster?.relays.isControlBackedUp ?? false)
+    }
+
+    /// When to look again whether messages may be dropped or dead-lettered.
+    var nextDeadLetterTry: Instant {
+        guard isServing, !policyRollout.isImporting(at: now) else {
+            return now.advanced(milliseconds: Limits.heldLimitsMilliseconds)
+        }
+        return Instant(nanoseconds: now.nanoseconds + (deadLetters.isTickFull ? 1 : Limits.deadLetterPauseNanoseconds))
     }
 
     /// Retries work when more may be dead-lettered. `work` returns whether it is done.
     func whenMayDeadLetter(_ work: @escaping (Node) -> Bool) {
         guard !deadLetters.isTickFull else { return later(.control { $0.carryOnDeadLettering(work) }) }
-        if deadLetters.waiting.isEmpty {
-            let deadline = Instant(nanoseconds: now.nanoseconds + Limits.deadLetterPauseNanoseconds)
-            timers.insert(Timer(deadline: deadline, target: .deadLetters))
-        }
+        if deadLetters.waiting.isEmpty { timers.insert(Timer(deadline: nextDeadLetterTry, target: .deadLetters)) }
         deadLetters.waiting.append(work)
     }
 

@@ -77,8 +77,7 @@ extension QuorumMember {
     func askWhetherUnused() {
         guard let lifetime, lease.deadline(lifetime) <= node.now else { return }
         var isAsked = false
-        // Without a majority the queue can neither be deleted nor be used through this node.
-        if node.isServing, !lease.isAsked {
+        if node.areLimitsFinal, !lease.isAsked {
             var tick = QuorumBatch.ofLeader()
             tick.tick()
             isAsked = propose(tick.finish())

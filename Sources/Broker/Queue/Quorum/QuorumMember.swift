@@ -38,6 +38,8 @@ final class QuorumMember: ReplicatedMachine {
     /// The limits that were last proposed in this term.
     private var proposedLimits: QuorumLimits?
     private var limitedTerm: UInt64 = 0
+    /// When to look again whether the queue's limits are final, in the node's nanoseconds; nil if they were.
+    private var limitAgainAt: UInt64?
     /// When to ask nodes again about the outcome of their transactions, in the node's nanoseconds; nil for at once.
     var askAgainAt: UInt64?
     /// Dead letters on their way.
@@ -112,7 +114,7 @@ final class QuorumMember: ReplicatedMachine {
 
     /// Puts a batch into the log; false if that is not possible now.
     func propose(_ batch: [UInt8]) -> Bool {
-        proposeLimits()
+        proposeLimits(beforeBatch: true)
         return write(batch)
     }
 
@@ -122,19 +124,38 @@ final class QuorumMember: ReplicatedMachine {
         if replica.isLeader { replica.wake() }
     }
 
-    /// Puts the queue's limits into the log, if the log has other ones. They come from the metadata of this node; if
-    /// that is behind, they are corrected when it has caught up.
-    private func proposeLimits() {
-        guard let wanted = node.quorum.queue(queue)?.limits else { return }
-        if limitedTerm != replica.group.term { proposedLimits = nil }
-        guard wanted != proposedLimits ?? machine.limits else { return }
+    /// Whether this node knows the queue's final limits and dead-letter target. An earlier leader may have known more.
+    var areLimitsFinal: Bool { node.areLimitsFinal && machine.limits.metadataIndex <= metadataIndex }
+
+    /// The index of a single node also counts changes that a restart forgets, so it may fall.
+    private var metadataIndex: UInt64 { node.cluster == nil ? 0 : node.topologyIndex }
+
+    /// Puts the queue's limits into the log, if the log has other ones. While they are not final, only a batch that is
+    /// about to follow needs them, suspended.
+    private func proposeLimits(beforeBatch: Bool) {
+        guard var wanted = node.quorum.queue(queue)?.limits else { return }
+        limitAgainAt = nil
+        if !areLimitsFinal {
+            limitAgainAt = node.now.advanced(milliseconds: Limits.heldLimitsMilliseconds).nanoseconds
+            guard beforeBatch, machine.limits.metadataIndex <= metadataIndex else { return }
+            // Expired and rejected messages stay in the log until it is known where they go.
+            (wanted.isSuspended, wanted.deadLetters) = (true, true)
+        }
+        // The machine ignores limits from metadata that is older than that of its own.
+        if limitedTerm != replica.group.term || proposedLimits?.metadataIndex ?? 0 < machine.limits.metadataIndex {
+            proposedLimits = nil
+        }
+        let logged = proposedLimits ?? machine.limits
+        // Entries of an earlier leader that are not applied yet may have other limits.
+        let isUncertain = beforeBatch && proposedLimits == nil && !replica.group.hasCaughtUpAsLeader
+        wanted.metadataIndex = logged.metadataIndex
+        guard wanted != logged || isUncertain else { return }
+        wanted.metadataIndex = metadataIndex
+        // The batch carries no time: messages that have expired since the last batch must meet the new limits.
         var batch = QuorumBatch.ofLeader()
         batch.limit(wanted)
-        var bytes = batch.finish()
         // If the log refuses them now, they are tried again at the next event.
-        guard QuorumBatch.stampTime(node.wallMilliseconds, in: &bytes), (try? replica.propose(bytes)) != nil else {
-            return
-        }
+        guard (try? replica.propose(batch.finish())) != nil else { return }
         limitedTerm = replica.group.term
         proposedLimits = wanted
     }
@@ -179,7 +200,7 @@ final class QuorumMember: ReplicatedMachine {
             catchingUp.removeAll()
             return
         }
-        proposeLimits()
+        proposeLimits(beforeBatch: false)
         buryTheDead()
         replica.promoteLearners()
         noteWhoHasCaughtUp()
@@ -278,9 +299,11 @@ final class QuorumMember: ReplicatedMachine {
     func applied() {
         emit()
         endWhereUnused()
+        guard replica.isLeader else { return }
         // An earlier leader may have put other limits into the log.
-        if replica.isLeader, let wanted = node.quorum.queue(queue)?.limits, wanted != machine.limits { replica.wake() }
-        if replica.isLeader, !machine.deadLetters.isEmpty { replica.wake() }
+        var wanted = node.quorum.queue(queue)?.limits
+        wanted?.metadataIndex = machine.limits.metadataIndex
+        if wanted != machine.limits || !machine.deadLetters.isEmpty { replica.wake() }
     }
 
     func leaderChanged() {
@@ -313,7 +336,8 @@ final class QuorumMember: ReplicatedMachine {
 
     var nextDeadline: UInt64? {
         guard replica.isLeader else { return nil }
-        let due = [lifetime.map { lease.deadline($0).nanoseconds }, askAgainAt, deadLettering.retryAt].compactMap { $0 }
+        let due = [lifetime.map { lease.deadline($0).nanoseconds }, askAgainAt, limitAgainAt, deadLettering.retryAt]
+            .compactMap { $0 }
             .min()
         guard let expiry = machine.nextExpiry, tickedUpTo < expiry else { return due }
         return min(node.nanoseconds(ofWall: max(expiry, tickRetryAt)), due ?? .max)

@@ -352,10 +352,17 @@ final class QuorumQueue {
 
     /// Sends a message to the leader. `number` is that of the channel's publish in confirm mode: the leader's answer
     /// settles it.
-    func publish(_ record: RecordPosition, _ message: PublishedMessage, from channel: Channel?, number: UInt64?) {
+    func publish(
+        _ record: RecordPosition, _ message: PublishedMessage, from channel: Channel?, number: UInt64?,
+        kind: PublishKind
+    ) {
         guard !isDeleted else { return }
         let command = node.store.withJournaledBytes(of: record) { bytes in
-            self.command { $0.enqueue(bytes, isPersistent: message.isPersistent, lifetime: message.lifetime) }
+            self.command {
+                $0.enqueue(
+                    bytes, isPersistent: message.isPersistent, lifetime: message.lifetime,
+                    needsRoom: kind == .keptDeadLetter)
+            }
         }
         guard let command, let number, let channel else { return }
         publishes.add(number, of: .channel(channel.reference), command: command)

@@ -5,7 +5,7 @@ internal import Journal
 extension Channel {
     /// The route and the key of a publish that another node has routed; nil if the bytes are malformed.
     func relayRoute(_ payload: UnsafeRawBufferPointer) -> (route: Route, key: UnsafeRawBufferPointer)? {
-        guard let (key, ids, isDeadLetter) = RelayPublish.decode(payload), let relays = node.cluster?.relays else {
+        guard let (key, ids, kind) = RelayPublish.decode(payload), let relays = node.cluster?.relays else {
             return nil
         }
         if let known = lastRoute, known.answers(payload, version: node.topologyVersion) {
@@ -17,7 +17,7 @@ extension Channel {
         let route = Route(
             key: Array(payload), virtualHost: connection.virtualHost, exchange: relays.exchange, queues: queues,
             dependsOnHeaders: false, version: node.topologyVersion, isRelayed: true,
-            isDeadLetter: isDeadLetter, replies: ids.compactMap { ReplyAddress(node: node.number, id: $0) })
+            kind: kind, replies: ids.compactMap { ReplyAddress(node: node.number, id: $0) })
         lastRoute = route
         return (route, key)
     }

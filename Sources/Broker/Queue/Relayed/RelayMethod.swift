@@ -3,16 +3,16 @@ internal import AMQP
 /// A publish on a relay. It is like `basic.publish`, but names the queues, because the node of the client has already
 /// routed it. No client may send it.
 ///
-/// Sizes in bytes: class 2, method 2, kind 2 (1 for a dead letter, else 0), size of the key 2, the key as `MessageRecord`
+/// Sizes in bytes: class 2, method 2, `PublishKind` 2, size of the key 2, the key as `MessageRecord`
 /// has it, then the ids of the queues, 8 each.
 enum RelayPublish {
     static let id = MethodID(classID: 60, methodID: 0xFF01)
 
     static func encode(
-        key: UnsafeRawBufferPointer, queues: [UInt64], isDeadLetter: Bool, into writer: inout WireWriter
+        key: UnsafeRawBufferPointer, queues: [UInt64], kind: PublishKind, into writer: inout WireWriter
     ) {
         writer.write(id.rawValue)
-        writer.write(UInt16(isDeadLetter ? 1 : 0))
+        writer.write(kind.rawValue)
         writer.write(UInt16(truncatingIfNeeded: key.count))
         writer.write(key)
         for queue in queues { writer.write(queue) }
@@ -21,9 +21,9 @@ enum RelayPublish {
     /// Reads the payload of a method frame; nil if it is malformed.
     static func decode(
         _ payload: UnsafeRawBufferPointer
-    ) -> (key: UnsafeRawBufferPointer, queues: [UInt64], isDeadLetter: Bool)? {
+    ) -> (key: UnsafeRawBufferPointer, queues: [UInt64], kind: PublishKind)? {
         var reader = WireReader(payload)
-        guard (try? reader.readUInt32()) != nil, let kind = try? reader.readUInt16(),
+        guard (try? reader.readUInt32()) != nil, let kind = try? PublishKind(rawValue: reader.readUInt16()),
             let keyBytes = try? reader.readUInt16(), let key = try? reader.readBytes(Int(keyBytes)),
             PublishMethod(key: key) != nil
         else { return nil }
@@ -33,7 +33,7 @@ enum RelayPublish {
             guard let queue = try? reader.readUInt64() else { return nil }
             queues.append(queue)
         }
-        return (key, queues, kind == 1)
+        return (key, queues, kind)
     }
 }
 

@@ -9,7 +9,7 @@ struct RelayOutbox: ~Copyable {
         let record: RecordPosition
         let channel: UInt16
         let queues: [UInt64]
-        let isDeadLetter: Bool
+        let kind: PublishKind
         var sent = 0
         var hasBegun = false
 
@@ -57,9 +57,10 @@ struct RelayOutbox: ~Copyable {
 
     /// Appends a message, and takes over one reference to the record.
     mutating func append(
-        _ record: RecordPosition, bodyBytes: Int, for queues: [UInt64], on channel: UInt16, isDeadLetter: Bool = false
+        _ record: RecordPosition, bodyBytes: Int, for queues: [UInt64], on channel: UInt16,
+        kind: PublishKind = .ordinary
     ) {
-        let content = Content(record: record, channel: channel, queues: queues, isDeadLetter: isDeadLetter)
+        let content = Content(record: record, channel: channel, queues: queues, kind: kind)
         contentBytes += bodyBytes + Self.overhead
         idBytes += content.idBytes
         items.append(.content(content))
@@ -113,7 +114,7 @@ struct RelayOutbox: ~Copyable {
             let key = UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: shape.keyBytes)
             writer.writeFrame(.method, channel: content.channel) {
                 RelayPublish.encode(
-                    key: key, queues: content.queues, isDeadLetter: content.isDeadLetter, into: &$0)
+                    key: key, queues: content.queues, kind: content.kind, into: &$0)
             }
             writer.writeFrame(.header, channel: content.channel) {
                 $0.write(UnsafeRawBufferPointer(start: bytes + shape.headerOffset, count: shape.headerBytes))

@@ -52,9 +52,9 @@ final class RelayedQueue {
     /// home's answer settles it. Without a channel the node itself publishes.
     func publish(
         _ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue], from channel: Channel?,
-        number: UInt64?
+        number: UInt64?, kind: PublishKind
     ) {
-        guard let channel else { return publish(record, message, to: queues) }
+        guard let channel else { return publish(record, message, to: queues, kind: kind) }
         guard let relay = relays?.relay(of: channel.connection, to: home) else {
             if let number { return channel.settleConfirms(number, through: number, isRefused: true) }
             node.counters.dropUnroutable &+= 1
@@ -79,7 +79,7 @@ final class RelayedQueue {
     }
 
     /// Publishes a message of the node itself. It gets a channel of its own, so that the one confirm is its answer.
-    private func publish(_ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue]) {
+    private func publish(_ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue], kind: PublishKind) {
         // A home that does not confirm must not use up the numbers of channels.
         guard let relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: home),
             relay.channels.count < Limits.relayChannels
@@ -87,7 +87,7 @@ final class RelayedQueue {
         let inner = relay.openForControl()
         publishing = inner
         relay.send(ConfirmSelect(noWait: true), on: inner)
-        send(record, message, to: queues, on: inner, of: relay)
+        send(record, message, to: queues, on: inner, of: relay, kind: kind)
     }
 
     /// Sends a message whose fate this node does not learn; see `Publisher.notice`.
@@ -100,11 +100,11 @@ final class RelayedQueue {
 
     private func send(
         _ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue], on inner: RelayChannel,
-        of relay: Relay
+        of relay: Relay, kind: PublishKind = .ordinary
     ) {
         for queue in queues { relay.needs(queue) }
         node.store.memory.retain(record)
-        relay.outbox.append(record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: inner.number)
+        relay.outbox.append(record, bodyBytes: message.bodyBytes, for: queues.map(\.id), on: inner.number, kind: kind)
         relay.noteSending()
     }
 

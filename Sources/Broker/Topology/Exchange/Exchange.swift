@@ -15,7 +15,7 @@ final class Exchange {
     /// Numbers of all bindings, ascending.
     private var order: [UInt64] = []
     private var hadBinding = false
-    var policyChoice = PolicyChoice()
+    private var policyChoice = PolicyChoice()
 
     @exclusivity(unchecked) var counters = ExchangeCounters()
     var readings = Readings(ExchangeCounters())
@@ -33,12 +33,15 @@ final class Exchange {
     var bindingCount: Int { numbers.count }
     /// All bindings, oldest first.
     var bindings: [Binding] { order.compactMap { byNumber[$0] } }
+    /// Which of its vhost's policies counts for it; nil without any.
+    func policy(of policies: Policies) -> Policy? { policyChoice.current(in: policies, for: name, .exchange) }
+
     /// The exchange for messages that match no binding (RabbitMQ, "Alternate Exchanges"): from the arguments, or else
     /// from the policy. The default exchange has none, also where a policy matches it.
-    var alternate: String? {
+    func alternate(under policies: Policies) -> String? {
         guard !name.isEmpty else { return nil }
         let argument = ExchangeArguments.alternate
-        return (settings.arguments[argument] ?? policyChoice.told?.definition[argument])?.text
+        return (settings.arguments[argument] ?? policy(of: policies)?.definition[argument])?.text
     }
 
     /// Adds a binding, unless an identical one exists (AMQP 0-9-1, `queue.bind`: "ignore duplicate bindings"). Returns

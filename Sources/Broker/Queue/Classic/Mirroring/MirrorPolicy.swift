@@ -51,5 +51,5 @@ extension Node {
 
 extension Queue {
     /// The mirroring settings of the queue's policy.
-    var mirrorPolicy: MirrorPolicy? { settings.isQuorum ? nil : MirrorPolicy(node.effectivePolicy(of: self)) }
+    var mirrorPolicy: MirrorPolicy? { settings.isQuorum ? nil : MirrorPolicy(policy) }
 }

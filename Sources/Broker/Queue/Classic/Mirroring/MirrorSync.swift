@@ -44,7 +44,7 @@ final class MirrorSync {
     func proceed() -> Bool {
         guard !isOver, !isReading else { return false }
         while !givenBack.isEmpty, session.backlog < Limits.mirrorWindowBytes {
-            let part = Array(givenBack.suffix(Limits.mirrorCopiedPerSlice))
+            let part = Array(givenBack.suffix(node.slice(Limits.mirrorCopiedPerSlice)))
             givenBack.removeLast(part.count)
             read(part.compactMap { classic.entry($0.sequence) }, isCertain: true) { [self] in classic.entry($0.sequence)
             }
@@ -53,7 +53,7 @@ final class MirrorSync {
         while !hasSeenReady, session.backlog < Limits.mirrorWindowBytes {
             let entries = classic.readyEntries(
                 after: lookedUpTo, through: classic.highestSequence(ofArrival: session.predatesThrough),
-                limit: Limits.mirrorCopiedPerSlice)
+                limit: node.slice(Limits.mirrorCopiedPerSlice))
             guard let last = entries.last else {
                 hasSeenReady = true
                 break

@@ -56,6 +56,9 @@ struct QuorumBatch {
     enum Flags {
         static let persistent: UInt8 = 1
         static let expires: UInt8 = 2
+        static let needsRoom: UInt8 = 4
+        /// Logs of earlier versions have `transactions` without this flag.
+        static let keepsOldest: UInt8 = 1
         static let exclusive: UInt8 = 1
         static let automaticAck: UInt8 = 2
         static let known: UInt8 = 4
@@ -116,9 +119,13 @@ struct QuorumBatch {
         return byteCount
     }
 
-    /// Appends a message in the format of the journal. It expires after `lifetime` milliseconds.
-    mutating func enqueue(_ message: UnsafeRawBufferPointer, isPersistent: Bool, lifetime: UInt64? = nil) {
-        let flags = (isPersistent ? Flags.persistent : 0) | (lifetime == nil ? 0 : Flags.expires)
+    /// Appends a message in the format of the journal. It expires after `lifetime` milliseconds. With `needsRoom` a full
+    /// queue refuses it, whatever its overflow mode.
+    mutating func enqueue(
+        _ message: UnsafeRawBufferPointer, isPersistent: Bool, lifetime: UInt64? = nil, needsRoom: Bool = false
+    ) {
+        var flags = (isPersistent ? Flags.persistent : 0) | (lifetime == nil ? 0 : Flags.expires)
+        if needsRoom { flags |= Flags.needsRoom }
         begin(.enqueue, flags: flags, size: UInt32(truncatingIfNeeded: message.count))
         if let lifetime { bytes.appendNumber(lifetime) }
         bytes.append(contentsOf: message)

@@ -17,6 +17,12 @@ struct QuorumLimits: Hashable {
     var keepsDeadLetters = false
     /// Whether only one consumer at a time gets deliveries. It never changes.
     var hasSingleActiveConsumer = false
+    /// How far the leader that chose these limits had applied the cluster's metadata; 0 on a single node. A later leader
+    /// may lag behind, and must not bring back earlier limits.
+    var metadataIndex: UInt64 = 0
+
+    /// Whether the limits are not final yet. Meanwhile no message overflows or is delivered too often.
+    var isSuspended = false
 
     /// Whether the length is limited at all.
     var limitsLength: Bool { maxLength != nil || maxBytes != nil }
@@ -30,15 +36,23 @@ struct QuorumLimits: Hashable {
 }
 
 extension QuorumLimits {
-    /// Octets of the encoding: flags 8 (which of the numbers there are, and the switches), then the numbers, 8 each.
+    /// Octets of the encoding:
+    ///
+    ///     0   flags            2 octets   which of the numbers there are, and the switches
+    ///     2   metadata index   6 octets
+    ///     8   numbers          8 octets each
     static let byteCount = 40
+    private static let flagBits: UInt64 = 16
     private static var numbers: [(flag: UInt64, path: WritableKeyPath<QuorumLimits, UInt64?>)] {
         [(1, \.lengthNumber), (2, \.bytesNumber), (4, \.messageTTL), (8, \.deliveryNumber)]
     }
     /// Until version 0.1 `deadLetters` had the flag 32. That one must not count any more: messages that were dropped
     /// under it had been dead-lettered at once.
     private static var switches: [(flag: UInt64, path: WritableKeyPath<QuorumLimits, Bool>)] {
-        [(16, \.rejectsPublishes), (64, \.deadLetters), (128, \.hasSingleActiveConsumer), (256, \.keepsDeadLetters)]
+        [
+            (16, \.rejectsPublishes), (64, \.deadLetters), (128, \.hasSingleActiveConsumer), (256, \.keepsDeadLetters),
+            (512, \.isSuspended),
+        ]
     }
 
     private var lengthNumber: UInt64? {
@@ -61,13 +75,15 @@ extension QuorumLimits {
         var flags: UInt64 = 0
         for (flag, path) in Self.switches where self[keyPath: path] { flags |= flag }
         for (flag, path) in Self.numbers where self[keyPath: path] != nil { flags |= flag }
-        bytes.appendNumber(flags)
+        bytes.appendNumber(flags | metadataIndex << Self.flagBits)
         for (_, path) in Self.numbers { bytes.appendNumber(self[keyPath: path] ?? 0) }
     }
 
     /// Nil if the bytes are malformed.
     init?(_ bytes: UnsafeRawBufferPointer) {
-        guard bytes.count == Self.byteCount, let flags = bytes.number(at: 0), flags < 512 else { return nil }
+        guard bytes.count == Self.byteCount, let flags = bytes.number(at: 0), UInt16(truncatingIfNeeded: flags) < 1024
+        else { return nil }
+        metadataIndex = flags >> Self.flagBits
         for (place, (flag, path)) in Self.numbers.enumerated() where flags & flag != 0 {
             self[keyPath: path] = bytes.number(at: 8 * (place + 1))
         }

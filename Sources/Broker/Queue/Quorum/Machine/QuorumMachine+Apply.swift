@@ -26,7 +26,9 @@ extension QuorumMachine {
         for _ in 0..<header.count {
             guard let command = QuorumCommand(bytes, at: place) else { return }
             place = command.end
-            if command.kind == .limit, let limits = QuorumLimits(command.limits(bytes)) {
+            if command.kind == .limit, let limits = QuorumLimits(command.limits(bytes)),
+                limits.metadataIndex >= self.limits.metadataIndex
+            {
                 self.limits = limits
                 serve(effects: &effects)
             }
@@ -159,8 +161,10 @@ extension QuorumMachine {
         slot: UInt32, effects: inout QuorumEffects
     ) {
         let bodyBytes = command.bodyBytes(bytes)
-        if refuses(1, bodyBytes: Int(bodyBytes)) {
-            totals.refused &+= 1
+        let needsRoom = command.flags & QuorumBatch.Flags.needsRoom != 0
+        if refuses(bodyBytes: Int(bodyBytes), needsRoom: needsRoom) {
+            // A dead letter that waits for room comes again.
+            if !needsRoom { totals.refused &+= 1 }
             return origin.store(QuorumOrigin.Stored(number: number, kind: nil, value: 0, second: 0))
         }
         batches.retain(slot)

@@ -7,7 +7,7 @@ extension QuorumMachine {
     @inline(__always)
     mutating func serve(effects: inout QuorumEffects) {
         if readyCount > 0, !rotation.isEmpty { deliver(effects: &effects) }
-        if limits.limitsLength, !limits.rejectsPublishes {
+        if limits.limitsLength, !limits.rejectsPublishes, !limits.isSuspended {
             if hasExpiring { dropExpired() }
             dropOverLength()
         }

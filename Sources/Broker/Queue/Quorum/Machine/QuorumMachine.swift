@@ -119,13 +119,17 @@ struct QuorumMachine: ~Copyable {
     /// Dead letters that count as messages of the queue; see `QuorumLimits.keepsDeadLetters`.
     var keptCount: Int { limits.keepsDeadLetters ? deadLetters.count : 0 }
 
-    /// Whether the queue refuses so many more messages, with so many bytes of bodies.
+    /// Whether the queue refuses one more message. With `needsRoom` it does so also if it would drop its oldest one.
     @inline(__always)
-    func refuses(_ count: Int, bodyBytes: Int) -> Bool {
+    func refuses(bodyBytes: Int, needsRoom: Bool = false) -> Bool {
+        guard limits.rejectsPublishes || needsRoom else { return false }
+        #if PLANTED_FAULTS
+            if plantedFault == .promiseRoomTwice, needsRoom { return false }
+        #endif
         // A waiting consumer takes a message at once, but may make another dead letter of it.
-        guard limits.rejectsPublishes, rotation.count == cancelledInRotation || keptCount > 0 else { return false }
+        guard rotation.count == cancelledInRotation || keptCount > 0 else { return false }
         let keptBytes = limits.keepsDeadLetters ? deadLetterBytes : 0
-        return limits.isOver(count: readyCount + keptCount + count, bytes: readyBytes &+ keptBytes &+ bodyBytes)
+        return limits.isOver(count: readyCount + keptCount + 1, bytes: readyBytes &+ keptBytes &+ bodyBytes)
     }
 
     /// Takes the next message in order.
@@ -177,7 +181,7 @@ struct QuorumMachine: ~Copyable {
         switch cause {
         case .client:
             if entry.deliveryCount < .max { entry.deliveryCount += 1 }
-            if let limit = limits.deliveryLimit, entry.deliveryCount > limit {
+            if let limit = limits.deliveryLimit, entry.deliveryCount > limit, !limits.isSuspended {
                 return drop(entry, .deliveryLimit)
             }
         case .lost: entry.deliveryCount = max(entry.deliveryCount, 1)

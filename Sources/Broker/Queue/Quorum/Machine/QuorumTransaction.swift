@@ -1,17 +1,20 @@
 /// One item of a transaction in the log of a quorum queue. Sizes in bytes: the number of the transaction 8, the
 /// milliseconds until the message expires 8 (all ones: never), flags 4, the size of the message 4, the message. Flag 1
-/// marks a persistent message. With flag 2 a `PreparedName` takes the place of the message, and the second byte of the
-/// flags says how the deliveries kept under that name are settled.
+/// marks a persistent message, flag 4 a dead letter. With flag 2 a `PreparedName` takes the place of the message, and the
+/// second byte of the flags says how the deliveries kept under that name are settled.
 ///
 /// A command contains whole transactions, in the order of their numbers. These grow with every transaction of a node,
 /// also after a restart. The queue remembers the last number of each node and skips transactions that come again.
 struct QuorumLetter {
     static let headerBytes = 24
     fileprivate static let settles: UInt64 = 2
+    fileprivate static let deadLetter: UInt64 = 4
 
     let transaction: UInt64
     let isPersistent: Bool
     let lifetime: UInt64?
+    /// Whether a full queue may refuse the message.
+    let isDeadLetter: Bool
     /// How the deliveries kept for the transaction are settled; nil for a message.
     private(set) var settlement: QuorumSettlement?
     /// The place and size of the message in the batch.
@@ -21,7 +24,8 @@ struct QuorumLetter {
     /// The place after its last octet.
     var end: Int { offset + byteCount }
 
-    init(transaction: UInt64, isPersistent: Bool, lifetime: UInt64?) {
+    init(transaction: UInt64, isPersistent: Bool, lifetime: UInt64?, isDeadLetter: Bool = false) {
+        self.isDeadLetter = isDeadLetter
         self.transaction = transaction
         self.isPersistent = isPersistent
         self.lifetime = lifetime
@@ -34,7 +38,8 @@ struct QuorumLetter {
             transaction < QuorumBatch.numberLimit
         else { return nil }
         self.init(
-            transaction: transaction, isPersistent: sizes & 1 != 0, lifetime: lifetime == .max ? nil : lifetime)
+            transaction: transaction, isPersistent: sizes & 1 != 0, lifetime: lifetime == .max ? nil : lifetime,
+            isDeadLetter: sizes & Self.deadLetter != 0)
         offset = place + Self.headerBytes
         byteCount = Int(sizes >> 32)
         if sizes & Self.settles != 0 {
@@ -52,7 +57,7 @@ struct QuorumLetter {
 extension QuorumBatch {
     /// Appends transactions, whose messages `body` adds.
     mutating func transactions(_ body: (inout QuorumBatch) -> Void) {
-        begin(.transactions)
+        begin(.transactions, flags: Flags.keepsOldest)
         let start = bytes.count
         body(&self)
         let size = UInt32(truncatingIfNeeded: bytes.count - start)
@@ -63,7 +68,7 @@ extension QuorumBatch {
     mutating func add(_ letter: QuorumLetter, _ message: UnsafeRawBufferPointer) {
         append(letter.transaction)
         append(letter.lifetime ?? .max)
-        append(UInt32(letter.isPersistent ? 1 : 0))
+        append(UInt32((letter.isPersistent ? 1 : 0) | (letter.isDeadLetter ? QuorumLetter.deadLetter : 0)))
         append(UInt32(truncatingIfNeeded: message.count))
         append(message)
     }
@@ -101,8 +106,9 @@ extension QuorumCommand {
 }
 
 extension QuorumMachine {
-    /// Adds the messages of transactions that have not been applied yet. They are committed already, so none is
-    /// refused: if the queue is too long, as many of its oldest messages are dropped instead.
+    /// Adds the messages of transactions that have not been applied yet. A client's messages are committed already:
+    /// they take a queue that refuses publishes above its limit. Such a queue refuses dead letters, because those could grow
+    /// it without end.
     mutating func enqueueTransactions(
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, of origin: QuorumOrigin, slot: UInt32,
         effects: inout QuorumEffects
@@ -120,6 +126,14 @@ extension QuorumMachine {
             }
             let bodyBytes = UInt32(
                 truncatingIfNeeded: bytes.loadUnaligned(fromByteOffset: letter.offset, as: UInt64.self))
+            if letter.isDeadLetter {
+                // Waiting consumers make room first.
+                serve(effects: &effects)
+                guard !refuses(bodyBytes: Int(bodyBytes)) else {
+                    totals.refused &+= 1
+                    continue
+                }
+            }
             batches.retain(slot)
             ready.append(
                 QuorumEntry(
@@ -131,8 +145,16 @@ extension QuorumMachine {
             totals.enqueued &+= 1
             added += 1
         }
-        guard limits.rejectsPublishes else { return }
+        // Earlier versions dropped the oldest messages here, and their logs must still make the same queue.
+        guard limits.rejectsPublishes, dropsOldest(for: command) else { return }
         serve(effects: &effects)
         dropOverLength(atMost: added)
+    }
+
+    private func dropsOldest(for command: QuorumCommand) -> Bool {
+        #if PLANTED_FAULTS
+            if plantedFault == .dropForCommits { return true }
+        #endif
+        return command.flags & QuorumBatch.Flags.keepsOldest == 0
     }
 }

@@ -1,0 +1,79 @@
+/// Gives all queues of a node their policies after a change, a slice a tick, and knows which imports are under way.
+///
+/// A queue's policy follows from the metadata alone, so that all nodes agree on it. It is looked up when policies or
+/// queues change, never for a message.
+final class PolicyRollout {
+    /// Whether some queues may still have an earlier policy.
+    private(set) var isRunning = false
+    /// The queues still to visit; nil if the next slice begins with the first queue.
+    private var rest: ArraySlice<Queue?>?
+    /// Requests of the control plane that are done, and are answered when every queue has its policy.
+    private var unanswered: [UInt64] = []
+    /// Imports that have begun and not ended. One whose node stays down never ends, so each has a deadline.
+    private var imports: [(id: ImportID, deadline: Instant)] = []
+
+    /// Policies have changed: begins again with the first queue.
+    func restart(in node: Node) {
+        // A policy may name another alternate exchange, which makes cached routes stale.
+        node.topologyVersion += 1
+        rest = nil
+        guard !isRunning else { return }
+        isRunning = true
+        node.later(.control { [self] in proceed(in: $0) })
+    }
+
+    /// Does all remaining slices at once. Only for a node that is about to serve: it has no clients to hold up.
+    func finish(in node: Node) {
+        #if PLANTED_FAULTS
+            if node.plantedFault == .actOnEarlierPolicies { return }
+        #endif
+        while !proceed(in: node) {}
+    }
+
+    func answerWhenFinished(_ request: UInt64) { unanswered.append(request) }
+
+    /// Does one slice; returns whether it was the last.
+    private func proceed(in node: Node) -> Bool {
+        guard isRunning else { return true }
+        var queues = rest ?? node.queueList.slots[...]
+        var budget = node.slice(Limits.policyStepsPerSlice)
+        while budget > 0, let slot = queues.popFirst() {
+            guard let queue = slot, !queue.isDeleted else { continue }
+            budget -= Limits.policyStepsPerQueue + queue.virtualHost.policies.cost(of: queue.name)
+            queue.applyPolicy()
+        }
+        guard queues.isEmpty else {
+            rest = queues
+            return false
+        }
+        let done = unanswered
+        (isRunning, rest, unanswered) = (false, nil, [])
+        for request in done { node.answerControl(request, .done) }
+        return true
+    }
+
+    // MARK: Imports
+
+    /// An import has begun, goes on, or is over.
+    func importing(_ id: ImportID, isOver: Bool, now: Instant) {
+        imports.removeAll { $0.id == id || $0.deadline <= now }
+        if !isOver { imports.append((id, now.advanced(milliseconds: Limits.importMilliseconds))) }
+    }
+
+    /// A node has started again, or is back in a majority: its imports have failed.
+    func endImports(of node: UInt32) { imports.removeAll { $0.id.node == node } }
+
+    func isImporting(at now: Instant) -> Bool { imports.contains { now < $0.deadline } }
+}
+
+extension Node {
+    /// Whether the queues have the limits and dead-letter targets that they are meant to have. They do not while a policy
+    /// is rolled out, in the middle of an import, and while this node may have missed changes. Until they do, no message
+    /// expires, overflows or is dead-lettered, and no unused queue is deleted.
+    var areLimitsFinal: Bool {
+        #if PLANTED_FAULTS
+            if plantedFault == .actOnEarlierPolicies { return true }
+        #endif
+        return !policyRollout.isRunning && isServing && !policyRollout.isImporting(at: now)
+    }
+}
