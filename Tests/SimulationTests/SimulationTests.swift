@@ -117,6 +117,7 @@ struct SimulationTests {
             (PlantedFault.confirmBeforeEnqueue, "a confirm of publish"),
             (.confirmInCommit, "before it was flushed"),
             (.unreadableFirstIndex, "does not start after its crash"),
+            (.actOnEarlierPolicies, "is lost"),
         ])
     func plantedFault(_ fault: PlantedFault, reason: String) throws {
         let caught = (1...Self.faultSeeds).lazy.map { run($0, fault: fault) }.first { $0.failure != nil }

@@ -123,8 +123,9 @@ final class Ledger {
         for stream in streams.keys { streams[stream]?.next = 0 }
     }
 
-    func tickEnded(time: UInt64) -> String? {
-        lastTick = time
+    /// `hasServed` is false if consumers may still wait for their turn, because the tick's slice was too small.
+    func tickEnded(time: UInt64, hasServed: Bool) -> String? {
+        if hasServed { lastTick = time }
         defer {
             touched.removeAll(keepingCapacity: true)
             touchedFirst.removeAll(keepingCapacity: true)

@@ -7,7 +7,8 @@ extension SimulatedClient {
             settle(on: channel)
             return
         }
-        let queue = simulation.random.pick(Topology.stable + Topology.stable + Topology.volatile)
+        var queue = simulation.random.pick(Topology.stable + Topology.stable + Topology.volatile)
+        if simulation.isHasty, channel.transaction != nil { queue = Topology.stable[0] }
         switch simulation.random.below(100) {
         case 0..<25:
             let noAck = simulation.random.chance(30)

@@ -29,6 +29,7 @@ extension SimulatedClient {
     private static let lifetimes: [UInt64] = [0, 1, 20, 1000, 36_000_000]
 
     private func destination() -> (exchange: String, key: String) {
+        if simulation.isHasty, simulation.random.chance(50) { return ("", Topology.stable[0]) }
         switch simulation.random.below(100) {
         case 0..<45: return ("", simulation.random.pick(Topology.stable + Topology.volatile))
         case 45..<60:

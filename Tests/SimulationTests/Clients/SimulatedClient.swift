@@ -39,7 +39,7 @@ final class SimulatedClient {
         consuming = simulation.random.between(10, 80)
         administering = simulation.random.between(1, 15)
         largeBodies = simulation.random.pick([0, 2, 20])
-        hastiness = simulation.random.pick([0, 0, 60])
+        hastiness = simulation.isHasty ? 90 : simulation.random.pick([0, 0, 60])
         owesLargeTransaction = !isScripted && simulation.random.chance(12)
     }
 
@@ -137,7 +137,7 @@ final class SimulatedClient {
             send(ConfirmSelect(), on: channel, expecting: .method(ConfirmSelectOK.id))
             channel.isConfirming = true
         case 60..<82: selectTransactions(on: channel)
-        default: break
+        default: if simulation.isHasty { selectTransactions(on: channel) }
         }
         return channel
     }

@@ -95,7 +95,7 @@ struct ClusterSimulationTests {
         arguments: [
             (ClusterFault.confirmBeforeMajority, ["applies another entry", "is lost", "which was committed"]),
             (.forgottenVote, ["both lead"]),
-            (.staleLeaderAnswers, ["is lost"]),
+            (.staleLeaderAnswers, ["is lost", "is still there"]),
             (.lostDeduplication, ["as new, and was", "is there twice", "behind publish"]),
             (
                 .truncatedCommit,
@@ -105,6 +105,9 @@ struct ClusterSimulationTests {
             (.deadLettersAgain, ["comes again after it was taken"]),
             (.forgottenPreparation, ["which a transaction has acknowledged", "is delivered again"]),
             (.unmarkedRedelivery, ["as new, and was"]),
+            (.earlierPolicies, ["in classic-ruled, sent", "in quorum-ruled, sent"]),
+            (.roomPromisedTwice, ["also as a dead letter"]),
+            (.droppedForCommit, ["in quorum-short"]),
         ])
     func plantedFault(_ fault: ClusterFault, reasons: [String]) throws {
         let caught = (1...Self.faultSeeds).lazy.map { run($0, fault: fault) }.first { $0.failure != nil }

@@ -10,11 +10,17 @@ extension Simulation {
             // As the management API does it.
             node.change(.declareVirtualHost(name: host)) { _ in }
         }
+        // A start reads this policy before the queues, and its removal after them. No message may meet it.
+        let trap = Policy(name: "trap", pattern: "^stable", definition: ["max-length": .int64(0)])
+        for host in Topology.hosts { node.change(.setPolicy(virtualHost: host, trap)) { _ in } }
         planTick()
         try runUntilQuiet()
         for host in Topology.hosts {
             try visit(host) { client, channel in client.declareTopology(on: channel) }
+            node.change(.clearPolicy(virtualHost: host, name: trap.name)) { _ in }
         }
+        planTick()
+        try runUntilQuiet()
     }
 
     /// Does something through a new client, and waits until it is done.

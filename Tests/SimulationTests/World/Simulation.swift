@@ -34,6 +34,10 @@ final class Simulation {
     let crashes: Int
     /// Messages leave memory as soon as the disk has them.
     let keepsNothingWarm: Bool
+    /// See `NodeConfiguration.maxSlice`.
+    private let maxSlice: Int
+    /// Clients crowd around one durable queue, and commit their acknowledgements before the disk has the messages.
+    let isHasty: Bool
     private(set) var connections: [SimulatedConnection] = []
     private(set) var clients: [SimulatedClient] = []
 
@@ -59,6 +63,8 @@ final class Simulation {
         segmentBytes = random.pick([3000, 40_000, 400_000, Journal.segmentBytes])
         crashes = random.pick([0, 2, 8])
         keepsNothingWarm = random.chance(40)
+        maxSlice = random.pick([1, 3, .max, .max])
+        isHasty = random.chance(15)
         disk = SurvivingDisk(keepsRemoved: segmentBytes <= 40_000)
     }
 
@@ -68,6 +74,7 @@ final class Simulation {
         var configuration = NodeConfiguration(storage: storage, seed: seed)
         configuration.segmentBytes = segmentBytes
         configuration.clockOffset = clockOffset
+        configuration.maxSlice = maxSlice
         if keepsNothingWarm { configuration.warmBytes = 0 }
         let node = Node(configuration, now: instant)
         node.plantedFault = fault
@@ -213,7 +220,7 @@ final class Simulation {
     private func tick() {
         trace.say { "tick" }
         let outcome = disk.keepRemoved(from: storage) { node.tick(now: instant) }
-        if let wrong = ledger.tickEnded(time: time) { fail(wrong) }
+        if let wrong = ledger.tickEnded(time: time, hasServed: maxSlice == .max || !outcome.hasMore) { fail(wrong) }
         if outcome.hasMore { planTick() } else { ledger.nodeIsQuiet(step: step) }
         if let deadline = outcome.nextDeadline.map({ $0.nanoseconds &+ clockOffset }), deadline < alarmAt ?? .max {
             alarmAt = deadline

@@ -13,6 +13,10 @@
 /// - At the end every confirmed message is there, unless a client took it, or a purge, a deletion or a rule of its
 ///   queue removed it. Transient messages may be missing from a classic queue whose home node has crashed, and from a
 ///   mirrored queue if no mirror in sync could take over.
+/// - A length limit removes a message only with `drop-head`, and only if enough messages may have come behind it. A full
+///   queue may refuse a dead letter, unless that is promised at least once.
+/// - A single active consumer does not get its turn back, higher priorities go first, and a direct reply arrives unless
+///   a node or a link fails.
 final class ClusterLedger {
     private unowned let world: ClusterWorld
     private(set) var messages: [ClusterMessage] = []
@@ -21,8 +25,8 @@ final class ClusterLedger {
     private var unseenReturns: [String: Int] = [:]
     /// Messages that `basic.get` may have taken for good while its answer was lost, by queue.
     private var takenUnseen: [String: Int] = [:]
-    /// Messages that full queues may have dropped for those of transactions, by queue.
-    private var droppedForCommits: [String: Int] = [:]
+    /// The copies that were published to each queue or may be dead-lettered there.
+    private var copies: [String: [ClusterCopy]] = [:]
     /// When a node crashed last, and when two last took each other for down.
     private var crashes: [UInt32: UInt64] = [:]
     private var partings: [[UInt32]: UInt64] = [:]
@@ -47,14 +51,15 @@ final class ClusterLedger {
     func parted(_ one: UInt32, _ other: UInt32) { partings[[one, other].sorted()] = world.time }
 
     func publish(
-        on channel: ClusterChannel, to queues: [String], isPersistent: Bool, size: Int
+        on channel: ClusterChannel, to queues: [String], isPersistent: Bool, priority: UInt8, size: Int
     ) -> ClusterMessage {
         channel.publishCount += 1
         let message = ClusterMessage(
             id: messages.count, channel: channel, number: channel.publishCount, queues: queues,
-            isPersistent: isPersistent, size: size, sentAt: world.time)
+            isPersistent: isPersistent, priority: priority, size: size, sentAt: world.time)
         for copy in message.copies where !copy.isDeadLetter { copy.isCertain = isCertain(copy.queue, channel) }
         messages.append(message)
+        for copy in message.copies { copies[copy.queue, default: []].append(copy) }
         world.statistics.published += 1
         return message
     }
@@ -105,6 +110,7 @@ final class ClusterLedger {
                 return "\(copy.name) is there, which nobody has discarded and no rule"
             }
             if copy.deliveries == 0 { world.statistics.deadLetters += 1 }
+            if ClusterTopology.queue(copy.queue)?.isOnlyDrained == true { world.statistics.keptDeadLetters += 1 }
         }
         switch message.state {
         case .held: return "\(copy.name) is delivered before its transaction is committed"
@@ -118,10 +124,17 @@ final class ClusterLedger {
             message.settles = []
         }
         // A delivery in transit may come late, after the queue took the consumer's node for dead.
-        if let gone = copy.goneSince, !copy.isDeadLetter, !isVoid(delivery, on: delivery.node.number) {
+        if let gone = copy.goneSince, !copy.isDeadLetter,
+            !isVoid(delivery.queue, delivery.time, on: delivery.node.number)
+        {
             return "\(copy.name) is delivered again; that it was acknowledged was certain \(ago(gone))"
         }
         if isDraining, copy.isDrained, !copy.isDeadLetter { return "\(copy.name) is there twice" }
+        if isDraining, ClusterTopology.queue(copy.queue)?.hasPriorities == true, let consumer = delivery.consumer {
+            if message.priority > consumer.lastPriority { return "\(copy.name) comes behind a lower priority" }
+            consumer.lastPriority = message.priority
+        }
+        if delivery.consumer?.isForReplies == true { world.statistics.replies += 1 }
         copy.isDrained = copy.isDrained || isDraining
         copy.deliveries += 1
         world.statistics.deliveries += 1
@@ -137,17 +150,21 @@ final class ClusterLedger {
         if let before = copy.deliveredAsNewAt { return "\(copy.name) is delivered as new, and was \(ago(before))" }
         copy.deliveredAsNewAt = world.time
         guard let consumer = delivery.consumer else { return nil }
+        copy.firstConsumer = (consumer.tag, delivery.node.number)
         if ClusterTopology.queue(copy.queue)?.isMirrored == true {
             // The consumer continues with a new leader, which may not know what the old one has delivered.
             if delivery.reign != consumer.reign { (consumer.reign, consumer.lastNumbers) = (delivery.reign, [:]) }
             if delivery.reign == nil { return nil }
         }
         let message = copy.message
-        if let last = consumer.lastNumbers[message.publisher], last >= message.number {
+        let stream = [
+            message.publisher, ClusterTopology.queue(copy.queue)?.hasPriorities == true ? Int(message.priority) : 0,
+        ]
+        if let last = consumer.lastNumbers[stream], last >= message.number {
             return "\(copy.name), publish \(message.number) of channel \(message.publisher), comes to '\(consumer.tag)'"
                 + " behind publish \(last)"
         }
-        consumer.lastNumbers[message.publisher] = message.number
+        consumer.lastNumbers[stream] = message.number
         return nil
     }
 
@@ -159,7 +176,7 @@ final class ClusterLedger {
         guard let copy = ack.delivery.copy, copy.goneSince == nil else { return }
         let queue = ClusterTopology.queue(copy.queue)
         let isKept = isCommitted && queue?.isQuorum == true && queue?.isStable == true
-        guard isKept || !isVoid(ack.delivery, on: ack.node) else { return }
+        guard isKept || !isVoid(ack.delivery.queue, ack.delivery.time, on: ack.node) else { return }
         copy.goneSince = world.time
         world.statistics.certainAcks += 1
     }
@@ -169,9 +186,8 @@ final class ClusterLedger {
 
     /// Whether the queue ignores what the client says of a delivery, because it may have taken the client's node for
     /// dead since it sent the delivery.
-    private func isVoid(_ delivery: ClusterDelivery, on node: UInt32) -> Bool {
-        let queue = delivery.queue
-        let since = delivery.time > Self.onTheWay ? delivery.time - Self.onTheWay : 0
+    private func isVoid(_ queue: String, _ deliveredAt: UInt64, on node: UInt32) -> Bool {
+        let since = deliveredAt > Self.onTheWay ? deliveredAt - Self.onTheWay : 0
         guard let known = ClusterTopology.queue(queue), known.isStable, let id = ids[queue] else { return true }
         func isSince(_ time: UInt64) -> Bool { time > 0 && time >= since }
         if known.isQuorum {
@@ -185,10 +201,47 @@ final class ClusterLedger {
 
     // MARK: The end
 
-    /// Whether a message should be there and was not found. A full queue may have dropped it for a transaction's.
+    /// Whether a message should be there and was not found.
     private func isMissing(_ copy: ClusterCopy) -> Bool {
-        guard copy.isCertain, !copy.isDrained, let queue = ClusterTopology.queue(copy.queue) else { return false }
-        return queue.lengthMax == nil && !isExcused(copy, queue)
+        copy.isCertain && !copy.isDrained && !mayHaveLeft(copy) && !mayBeWiped(copy)
+    }
+
+    /// The first direct reply that a channel lacks although nothing has failed on its way.
+    func missingReply(to channel: ClusterChannel) -> String? {
+        let node = channel.connection.home.number
+        guard !channel.isClosing, let consumer = channel.consumers.first(where: { $0.isForReplies && !$0.isCancelled })
+        else { return nil }
+        let lost = copies[consumer.queue]?.first { copy in
+            let message = copy.message
+            guard message.state == .promised, copy.deliveries == 0 else { return false }
+            // A node that starts again may give out the same address.
+            let failed = [crashes[message.node], crashes[node], partings[[message.node, node].sorted()]]
+            return failed.allSatisfy { $0.map { $0 + Self.onTheWay < message.sentAt } ?? true }
+        }
+        return lost.map { "\($0.name), a direct reply, is lost" }
+    }
+
+    /// The first queue with a single active consumer that has served one consumer, then another, and then the first again.
+    /// That may only happen if the queue took the first one's node for dead.
+    func alternating() -> String? {
+        for queue in world.topology.stable where queue.hasSingleActiveConsumer {
+            // The queue has the messages of one channel in their order.
+            var active: [Int: String] = [:]
+            var served: [Int: [String: UInt64]] = [:]
+            for copy in copies[queue.name] ?? [] {
+                guard let (tag, node) = copy.firstConsumer, let time = copy.deliveredAsNewAt else { continue }
+                let publisher = copy.message.publisher
+                if let before = active.updateValue(tag, forKey: publisher), before != tag {
+                    world.statistics.takeovers += 1
+                    if let last = served[publisher]?[tag], !isVoid(queue.name, last, on: node) {
+                        return
+                            "\(queue.name) has served '\(tag)', then '\(before)', and '\(tag)' again with \(copy.name)"
+                    }
+                }
+                served[publisher, default: [:]][tag] = time
+            }
+        }
+        return nil
     }
 
     /// The first transaction that is torn: a message that it published and a message that it settled are both gone.
@@ -240,21 +293,14 @@ final class ClusterLedger {
 
     /// Whether neither the copy nor its dead letter was found, and no client has taken it.
     private func isLost(_ copy: ClusterCopy) -> Bool {
-        guard !copy.isDrained, copy.settlements == copy.discards, let queue = ClusterTopology.queue(copy.queue) else {
-            return false
-        }
+        guard !copy.isDrained, copy.settlements == copy.discards, !mayBeWiped(copy) else { return false }
         if mayBeDead(copy) {
-            guard let deadLetter = copy.deadLetter, isLost(deadLetter) else { return false }
-        } else if isExcused(copy, queue) {
-            return false
+            if ClusterTopology.queue(copy.queue)?.lengthMax != nil { world.statistics.overflowed += 1 }
+            guard let deadLetter = copy.deadLetter, !mayBeRefused(deadLetter, from: copy.queue), isLost(deadLetter)
+            else { return false }
         }
         guard takenUnseen[copy.queue, default: 0] == 0 else {
             takenUnseen[copy.queue, default: 0] -= 1
-            return false
-        }
-        // A commit's message is not refused: a full queue drops its oldest message instead.
-        guard queue.lengthMax == nil || droppedForCommits[copy.queue, default: 0] >= committed(to: copy.queue) else {
-            droppedForCommits[copy.queue, default: 0] += 1
             return false
         }
         return true
@@ -262,23 +308,58 @@ final class ClusterLedger {
 
     private func mayBeDead(_ copy: ClusterCopy) -> Bool { copy.discards > 0 || mayHaveLeft(copy) }
 
-    /// Whether a rule of the queue may have removed the message: it expired, or was delivered too often.
+    /// Whether a rule of the queue may have removed the message: it expired, overflowed, or was delivered too often.
     private func mayHaveLeft(_ copy: ClusterCopy) -> Bool {
         guard let queue = ClusterTopology.queue(copy.queue), queue.lifetime == nil else { return true }
+        if mayHaveOverflowed(copy, queue) { return true }
         guard let limit = queue.deliveryLimit else { return false }
-        let burials = ids[copy.queue].map { world.logs.burialCounts[QuorumMember.group(of: $0)] ?? 0 } ?? .max / 2
-        return copy.deliveries + unseenReturns[copy.queue, default: 0] + burials > limit
+        return copy.deliveries + unseenReturns(to: copy.queue) > limit
     }
 
-    /// How many messages of transactions have, or may have, come to a queue.
-    private func committed(to queue: String) -> Int {
-        messages.count {
-            $0.isTransactional && $0.state != .held && $0.state != .abandoned && $0.copy(in: queue) != nil
+    private func unseenReturns(to queue: String) -> Int {
+        let burials = ids[queue].map { world.logs.burialCounts[QuorumMember.group(of: $0)] ?? 0 } ?? .max / 2
+        return unseenReturns[queue, default: 0] + burials
+    }
+
+    private func mayHaveOverflowed(_ copy: ClusterCopy, _ queue: ClusterQueue) -> Bool {
+        guard let limit = queue.lengthMax, !queue.isOnlyDrained else { return false }
+        let message = copy.message
+        switch queue.overflow {
+        case .rejectPublish, nil: return false
+        // A commit is never refused. Another queue of the same publish may be the reason for a nack.
+        case .rejectPublishDLX: return message.state != .promised && !message.isTransactional && mayBeFull(for: copy)
+        case .dropHead:
+            let behind = others(beside: copy).count { other in
+                let isEarlier =
+                    other.message.promisedAt ?? .max < message.sentAt
+                    || other.message.publisher == message.publisher && other.message.number < message.number
+                // A quorum queue does not put a message that comes back into its old position.
+                return !isEarlier || queue.isQuorum && other.deliveries + unseenReturns(to: queue.name) > 0
+            }
+            return behind >= limit
         }
     }
 
-    private func isExcused(_ copy: ClusterCopy, _ queue: ClusterQueue) -> Bool {
-        if mayHaveLeft(copy) { return true }
+    private func mayBeRefused(_ deadLetter: ClusterCopy, from source: String) -> Bool {
+        ClusterTopology.queue(source)?.keepsDeadLetters == false
+            && ClusterTopology.queue(deadLetter.queue)?.mayRefuse == true && mayBeFull(for: deadLetter)
+    }
+
+    private func mayBeFull(for copy: ClusterCopy) -> Bool {
+        others(beside: copy).count >= ClusterTopology.queue(copy.queue)?.lengthMax ?? .max
+    }
+
+    /// The other messages that may have been in a queue at the same time as this one.
+    private func others(beside copy: ClusterCopy) -> [ClusterCopy] {
+        (copies[copy.queue] ?? []).filter { other in
+            other !== copy && other.message.state != .held && other.message.state != .abandoned
+                && (other.isDeadLetter || other.goneSince ?? .max >= copy.message.sentAt)
+        }
+    }
+
+    /// Whether the message may have gone without a dead letter: with a purge, a deletion, or the memory of a node.
+    private func mayBeWiped(_ copy: ClusterCopy) -> Bool {
+        guard let queue = ClusterTopology.queue(copy.queue) else { return true }
         if losses[copy.queue]?.contains(where: { $0.ended ?? .max >= copy.message.sentAt }) == true { return true }
         guard !queue.isQuorum else { return false }
         // A mirror in sync has the message too, and leads next.

@@ -1,3 +1,21 @@
+/// Where a publish goes.
+struct ClusterAddress {
+    var exchange = ""
+    var key = ""
+    /// The keys in `CC` and in `BCC`.
+    var copies: [String] = []
+    var blindCopies: [String] = []
+
+    static let fanout = ClusterAddress(exchange: ClusterTopology.fanout)
+
+    /// The queues and the addresses for direct replies that it leads to.
+    var queues: [String] { exchange.isEmpty ? [key] + copies + blindCopies : ClusterTopology.fannedOut }
+}
+
+extension ClusterAddress {
+    init(_ queue: String) { self.init(key: queue) }
+}
+
 /// A message that a client of the simulated cluster published, with its copies in the queues.
 final class ClusterMessage {
     enum State {
@@ -21,7 +39,12 @@ final class ClusterMessage {
     let queues: [String]
     let isPersistent: Bool
     let body: [UInt8]
+    let priority: UInt8
+    /// The node that got the publish.
+    let node: UInt32
     let sentAt: UInt64
+    /// When the node confirmed the message or its commit.
+    var promisedAt: UInt64?
     var state = State.unknown
     /// One copy for each queue.
     private(set) var copies: [ClusterCopy] = []
@@ -29,7 +52,8 @@ final class ClusterMessage {
     var settles: [ClusterAck] = []
 
     init(
-        id: Int, channel: ClusterChannel, number: Int, queues: [String], isPersistent: Bool, size: Int, sentAt: UInt64
+        id: Int, channel: ClusterChannel, number: Int, queues: [String], isPersistent: Bool, priority: UInt8, size: Int,
+        sentAt: UInt64
     ) {
         self.id = id
         isTransactional = channel.isTransactional
@@ -37,6 +61,8 @@ final class ClusterMessage {
         self.number = number
         self.queues = queues
         self.isPersistent = isPersistent
+        self.priority = priority
+        node = channel.connection.home.number
         self.sentAt = sentAt
         let start = Array("m\(id):".utf8)
         body = start + (0..<max(0, size - start.count)).map { UInt8(truncatingIfNeeded: 97 + ($0 + id) % 26) }
@@ -65,7 +91,7 @@ final class ClusterCopy {
     let queue: String
     /// Whether the queue certainly existed when the message was published.
     var isCertain = false
-    /// The copy exists only if the original message is discarded, expires, or is delivered too often. It may come more
+    /// The copy exists only if the original is discarded, expires, overflows or is delivered too often. It may come more
     /// than once.
     var isDeadLetter = false
     /// The copy in the dead-letter queue, in case that happens to this one.
@@ -77,6 +103,8 @@ final class ClusterCopy {
     var deliveries = 0
     /// When it was delivered as new for the first time.
     var deliveredAsNewAt: UInt64?
+    /// That delivery's consumer and its node.
+    var firstConsumer: (tag: String, node: UInt32)?
     /// The message may be gone: a client has settled it, or it was delivered without acknowledgement.
     var mayBeGone: Bool { settlements > 0 }
     /// Since then the message must not come any more.

@@ -36,7 +36,7 @@ final class MirrorWatch {
         // Of several changes seen together, an earlier one may have removed the mirror.
         let isOne = node.topologyIndex == index + 1
         index = node.topologyIndex
-        for queue in ClusterTopology.stable where queue.isMirrored {
+        for queue in ClusterTopology.mirrored {
             guard let now = host.queuesByName[queue.name]?.mirroring else { continue }
             let before = known.updateValue(now, forKey: queue.name)
             guard let before, before.epoch != now.epoch else { continue }

@@ -63,11 +63,13 @@ final class ClusterChannel {
 /// A consumer, with what it has received.
 final class ClusterConsumer {
     let tag: String
-    let queue: String
+    /// For direct replies: the channel's address, once the node has made it.
+    var queue: String
     let noAck: Bool
     var isCancelled = false
-    /// By publishing channel: the highest publish number that came as new.
-    var lastNumbers: [Int: Int] = [:]
+    /// By publishing channel and priority: the highest publish number that came as new.
+    var lastNumbers: [[Int]: Int] = [:]
+    var lastPriority = UInt8.max
     /// Under which leader of a mirrored queue that was.
     var reign: ClusterReign?
 
@@ -76,6 +78,8 @@ final class ClusterConsumer {
         self.queue = queue
         self.noAck = noAck
     }
+
+    var isForReplies: Bool { queue.hasPrefix(DirectReplyTo.name) }
 }
 
 /// A delivery, or the answer to a `basic.get`.

@@ -45,19 +45,41 @@ extension ClusterClient {
         let isPersistent = world.random.chance(90)
         for _ in 0..<world.random.between(1, 6) {
             switch world.random.below(100) {
-            case 0..<12: publish(to: ClusterTopology.fannedOut, fanned: true, isPersistent, on: channel)
-            case 12..<25: publish(to: [world.random.pick(ClusterTopology.volatile).name], isPersistent, on: channel)
-            default: publish(to: [world.random.pick(ClusterTopology.stable).name], isPersistent, on: channel)
+            case 0..<12: publish(to: .fanout, isPersistent, on: channel)
+            case 12..<25:
+                publish(to: ClusterAddress(world.random.pick(ClusterTopology.volatile).name), isPersistent, on: channel)
+            default: publish(to: address(of: world.topology.pick(&world.random)), isPersistent, on: channel)
             }
         }
     }
 
-    @discardableResult
-    func publish(
-        to queues: [String], fanned: Bool = false, _ isPersistent: Bool, on channel: ClusterChannel
-    ) -> ClusterMessage {
+    /// The queue alone. In worlds with such features also other queues and channels, with the queue in any position.
+    private func address(of queue: ClusterQueue) -> ClusterAddress {
+        guard world.topology.features.contains(.addressing), world.random.chance(50) else {
+            return ClusterAddress(queue.name)
+        }
+        let channels = world.clients.flatMap(\.channels)
+        let replies = channels.flatMap(\.consumers).map(\.queue).filter { ReplyAddress($0) != nil }
+        if !replies.isEmpty, world.random.chance(20) { return ClusterAddress(world.random.pick(replies)) }
+        // The other queues dead-letter nothing, so that no queue gets a message twice.
+        var keys = (ClusterTopology.fannedOut + replies).filter { $0 != queue.name && world.random.chance(40) }
+        keys.insert(queue.name, at: world.random.below(keys.count + 1))
+        var address = ClusterAddress(keys.removeFirst())
+        for key in keys {
+            if world.random.chance(50) { address.copies.append(key) } else { address.blindCopies.append(key) }
+        }
+        return address
+    }
+
+    func publish(to address: ClusterAddress, _ isPersistent: Bool, on channel: ClusterChannel) {
+        let priority = UInt8(world.random.below(Int(ClusterQueue.maxPriority) + 1))
+        var headers = FieldTable()
+        if !address.copies.isEmpty { headers["CC"] = .array(address.copies.map { .string($0) }) }
+        if !address.blindCopies.isEmpty { headers["BCC"] = .array(address.blindCopies.map { .string($0) }) }
+        if !headers.pairs.isEmpty { world.statistics.copied += 1 }
         let size = world.random.pick([8, 8, 60, 60, 600, world.random.chance(10) ? 20_000 : 200])
-        let message = world.ledger.publish(on: channel, to: queues, isPersistent: isPersistent, size: size)
+        let message = world.ledger.publish(
+            on: channel, to: address.queues, isPersistent: isPersistent, priority: priority, size: size)
         if channel.isTransactional {
             message.state = .held
             channel.transaction.messages.append(message)
@@ -65,23 +87,22 @@ extension ClusterClient {
             channel.published.append(message)
         }
         world.trace.say {
-            "\(world.clock) \(channel.name): publishes message \(message.id), number \(message.number), to \(queues)"
+            "\(world.clock) \(channel.name): publishes message \(message.id), number \(message.number), to \(address)"
         }
         var writer = WireWriter()
         writer.writeMethodFrame(
-            BasicPublish(
-                exchange: fanned ? ClusterTopology.fanout : "", routingKey: fanned ? "" : queues.first ?? ""),
+            BasicPublish(exchange: address.exchange, routingKey: address.key),
             channel: channel.number)
         var header = WireWriter()
         ContentHeader(
             bodySize: UInt64(message.body.count),
-            properties: BasicProperties(deliveryMode: message.isPersistent ? 2 : 1)
+            properties: BasicProperties(
+                headers: headers.pairs.isEmpty ? nil : headers, deliveryMode: isPersistent ? 2 : 1, priority: priority)
         ).encode(into: &header)
         message.body.withUnsafeBytes {
             writer.writeContent(header: header.bytes, body: $0, channel: channel.number, frameMax: 131_072)
         }
         channel.connection.send(Array(writer.bytes))
-        return message
     }
 
     private func endTransaction(on channel: ClusterChannel) {
@@ -103,13 +124,18 @@ extension ClusterClient {
 
     private func consume(on channel: ClusterChannel) {
         if !channel.inHand.isEmpty, world.random.chance(75) { return settleSome(on: channel) }
+        if world.topology.features.contains(.addressing), !channel.consumers.contains(where: \.isForReplies),
+            world.random.chance(10)
+        {
+            return startConsumer(of: DirectReplyTo.name, noAck: true, on: channel)
+        }
         let isVolatile = world.random.chance(15)
-        let queue = world.random.pick(isVolatile ? ClusterTopology.volatile : ClusterTopology.stable)
+        let queue = isVolatile ? world.random.pick(ClusterTopology.volatile) : world.topology.pick(&world.random)
         let active = channel.consumers.filter { !$0.isCancelled }
         // Without acknowledgement a delivery from a classic queue on another node may be lost in transit.
         let noAck = queue.isQuorum && world.random.chance(15)
         switch world.random.below(100) {
-        case 0..<30:
+        case 0..<30 where !queue.hasSingleActiveConsumer:
             ask(BasicGet(queue: queue.name, noAck: noAck), .get(queue.name, noAck: noAck), on: channel)
         case 30..<42 where !active.isEmpty:
             let consumer = world.random.pick(active)
@@ -146,6 +172,9 @@ extension ClusterClient {
     // MARK: Administering
 
     private func administer(on channel: ClusterChannel) {
+        if world.topology.features.contains(.policies), world.random.chance(30) {
+            return world.changePolicies(through: channel.connection.home)
+        }
         let queue = world.random.pick(ClusterTopology.volatile)
         switch world.random.below(100) {
         case 0..<45: declare(queue, on: channel)
@@ -164,7 +193,7 @@ extension ClusterClient {
             ask(
                 QueueBind(queue: queue.name, exchange: ClusterTopology.volatileExchange, routingKey: "a.*"),
                 .method(QueueBindOK.id), on: channel)
-        default: declare(world.random.pick(ClusterTopology.stable), on: channel)
+        default: declare(world.topology.pick(&world.random), on: channel)
         }
     }
 

@@ -19,7 +19,7 @@ extension ClusterConnection {
                 channel.content != nil
             else { return "a header out of place" }
             channel.content?.size = header.bodySize
-            return nil
+            return header.properties.headers?["BCC"] == nil ? nil : "a consumer sees the header BCC"
         case .body:
             guard let channel = channel(frame.channel), channel.content != nil else { return "a body out of place" }
             channel.content?.body += Array(frame.payload)
@@ -126,7 +126,12 @@ extension ClusterConnection {
         let expected = channel.expected.removeFirst()
         switch (expected, method) {
         case (.method(let id), _) where id == method.id: break
-        case (.declare(let queue, let askedAt), .queueDeclareOK):
+        case (.declare(let queue, let askedAt), .queueDeclareOK(let declared)):
+            if let known = ClusterTopology.queue(queue), known.isOnlyDrained, let limit = known.lengthMax,
+                declared.messageCount > limit
+            {
+                return "\(queue) has taken \(declared.messageCount) dead letters, with room for \(limit)"
+            }
             channel.declared[queue] = askedAt
             world.statistics.declared += 1
         case (.purge(let loss), .queuePurgeOK):
@@ -142,13 +147,17 @@ extension ClusterConnection {
             // A message may have been taken and lost in transit.
             if noAck { world.ledger.mayHaveTaken(queue) }
             world.ledger.mayHaveReturned(queue)
-        case (.consume, .basicConsumeOK): break
+        case (.consume(let consumer), .basicConsumeOK):
+            // A server would read the address in `reply_to`.
+            guard consumer.isForReplies else { break }
+            consumer.queue =
+                node.sortedChannels.first { $0.number == channel.number }?.replyQueue?.name ?? consumer.queue
         case (.cancel(let consumer), .basicCancelOK):
             consumer.isCancelled = true
             world.ledger.mayHaveReturned(consumer.queue)
         case (.commit(let transaction), .txCommitOK):
             world.statistics.commits += 1
-            for message in transaction.messages { message.state = .promised }
+            for message in transaction.messages { (message.state, message.promisedAt) = (.promised, world.time) }
             for ack in transaction.acks { world.ledger.isCertain(ack, isCommitted: true) }
         case (.rollback(let transaction), .txRollbackOK):
             world.statistics.rollbacks += 1
@@ -184,7 +193,7 @@ extension ClusterConnection {
         world.statistics.refusals += 1
         let queues = message.queues.compactMap { ClusterTopology.queue($0) }
         // A quorum queue refuses when it is full, a classic one when its home node cannot be reached.
-        guard queues.contains(where: { !$0.isQuorum || $0.lengthMax != nil || !$0.isStable }) else {
+        guard queues.contains(where: { !$0.isQuorum || $0.mayRefuse || !$0.isStable }) else {
             return "message \(message.id) to \(message.queues) is refused"
         }
         return nil
@@ -192,6 +201,7 @@ extension ClusterConnection {
 
     private func confirmed(_ message: ClusterMessage, _ channel: ClusterChannel) {
         world.statistics.confirms += 1
+        message.promisedAt = world.time
         guard message.isPersistent else { return }
         channel.acks.removeAll { ack in
             guard ack.publishesBefore < message.number, message.queues.contains(ack.delivery.queue) else {

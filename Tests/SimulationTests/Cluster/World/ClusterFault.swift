@@ -22,6 +22,12 @@ enum ClusterFault: String, CaseIterable {
     case forgottenPreparation
     /// A classic queue does not mark as redelivered what it had before a crash.
     case unmarkedRedelivery
+    /// After a restart, queues expire and drop messages before they have their policy.
+    case earlierPolicies
+    /// A quorum queue takes dead letters that wait for room although it has none left.
+    case roomPromisedTwice
+    /// A full quorum queue that refuses publishes drops its oldest messages for a commit.
+    case droppedForCommit
 
     var inNode: Broker.PlantedFault? {
         switch self {
@@ -31,6 +37,9 @@ enum ClusterFault: String, CaseIterable {
         case .deadLettersAgain: .forgetArrivedDeadLetters
         case .forgottenPreparation: .forgetPreparations
         case .unmarkedRedelivery: .forgetMarks
+        case .earlierPolicies: .actOnEarlierPolicies
+        case .roomPromisedTwice: .promiseRoomTwice
+        case .droppedForCommit: .dropForCommits
         default: nil
         }
     }

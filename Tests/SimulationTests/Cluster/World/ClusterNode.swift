@@ -86,6 +86,7 @@ final class ClusterNode: ClusterTransport {
         configuration.segmentBytes = world.weather.segmentBytes
         configuration.clockOffset = startedAt + skew
         configuration.cluster = cluster
+        configuration.maxSlice = world.weather.maxSlice
         if world.weather.keepsNothingWarm { (configuration.warmBytes, configuration.snapshotSliceBytes) = (0, 300) }
         let node = Node(configuration, now: instant)
         node.plantedFault = world.fault?.inNode

@@ -23,6 +23,13 @@ struct ClusterStatistics: Equatable {
     var elections = 0
     var burials = 0
     var successions = 0
+    var keptDeadLetters = 0
+    var overflowed = 0
+    var copied = 0
+    var replies = 0
+    var takeovers = 0
+    var policies = 0
+    var imports = 0
     // Faults and other trouble.
     var lost = 0
     var late = 0
@@ -41,7 +48,8 @@ struct ClusterStatistics: Equatable {
 
     private static let fields: [any WritableKeyPath<ClusterStatistics, Int> & Sendable] = [
         \.published, \.confirms, \.refusals, \.deliveries, \.redeliveries, \.acked, \.certainAcks, \.deadLetters,
-        \.gets, \.commits, \.endings,
+        \.gets, \.commits, \.endings, \.keptDeadLetters, \.overflowed, \.copied, \.replies, \.takeovers, \.policies,
+        \.imports,
         \.rollbacks, \.declared, \.deleted, \.purged, \.channelErrors, \.disconnects, \.crashes, \.powerLosses,
         \.losses, \.elections, \.burials, \.successions, \.lost, \.late, \.doubled, \.isolations, \.halves, \.rings,
         \.blackHoles, \.pauses, \.slowDisks, \.restarts, \.skewedClocks, \.clockJumps, \.ambushes, \.coups,

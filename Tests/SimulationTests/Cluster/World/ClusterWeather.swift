@@ -47,6 +47,9 @@ struct ClusterWeather {
     var isHardOnLeaders = false
     /// Whether crashed nodes are back at once.
     var isBackAtOnce = false
+    var features: [ClusterFeature]
+    /// See `NodeConfiguration.maxSlice`.
+    var maxSlice: Int
 
     init(_ random: inout SplitMix64) {
         nodes = random.chance(75) ? 3 : 5
@@ -68,12 +71,21 @@ struct ClusterWeather {
         coupPercent = ambushPercent
         hasJumpingClocks = random.chance(30)
         spoilsDisks = random.chance(40)
+        features = ClusterFeature.allCases.filter { _ in random.chance(35) }
+        maxSlice = random.pick([1, 2, 5, .max])
+        favoursTransactions = random.chance(15)
     }
 
     /// A world in which the checks notice this fault soon.
     init(_ random: inout SplitMix64, for fault: ClusterFault) {
         self.init(&random)
+        (features, favoursTransactions) = ([], false)
         switch fault {
+        case .earlierPolicies:
+            // Restarts with many slices of policies still to do.
+            (features, maxSlice, tickMicroseconds, crashes) = ([.policies], 1, 1000, 6)
+        case .roomPromisedTwice: features = [.keptDeadLetters]
+        case .droppedForCommit: (features, favoursTransactions) = ([.overflow], true)
         case .forgottenVote:
             // Two nodes stand for election at once, one of them with a slow disk. The other wins and is cut off, and
             // its voter crashes and forgets the vote: then the slow node asks for that vote too.

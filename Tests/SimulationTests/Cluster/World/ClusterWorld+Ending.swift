@@ -27,9 +27,10 @@ extension ClusterWorld {
             throw ended("the nodes do not begin to serve: \(state)")
         }
         try setMirrorPolicies()
+        try setFirstPolicy()
         for node in nodes.prefix(3) {
             try visit(node) { client, channel in
-                for queue in ClusterTopology.stable where queue.declaredOn == node.number {
+                for queue in topology.stable where queue.declaredOn == node.number {
                     client.declare(queue, on: channel)
                 }
             }
@@ -42,7 +43,17 @@ extension ClusterWorld {
                 client.ask(
                     QueueBind(queue: queue, exchange: ClusterTopology.fanout), .method(QueueBindOK.id), on: channel)
             }
+            let exchange = ClusterTopology.deadLetterExchange
+            client.ask(
+                ExchangeDeclare(exchange: exchange, type: "direct", durable: true), .method(ExchangeDeclareOK.id),
+                on: channel)
+            for queue in topology.stable where queue.deadLetterRoute == .byOwnKeys {
+                client.ask(
+                    QueueBind(queue: queue.deadLettersTo ?? "", exchange: exchange, routingKey: queue.name),
+                    .method(QueueBindOK.id), on: channel)
+            }
         }
+        try replaceFirstPolicy()
         guard try run(Self.recoveryMilliseconds, until: { isMetadataEqual }) else {
             throw ended("what was declared first is not known everywhere: \(state)")
         }
@@ -115,7 +126,7 @@ extension ClusterWorld {
         }
         try settle()
         try drain()
-        if let wrong = ledger.torn() ?? ledger.missing() { throw ended(wrong) }
+        if let wrong = ledger.torn() ?? ledger.missing() ?? ledger.alternating() { throw ended(wrong) }
         try settle()
         if random.chance(30) {
             trace.say { "\(clock) the whole program ends and starts again" }
@@ -155,7 +166,7 @@ extension ClusterWorld {
     /// down, and a connection that is broken on one side will break on the other.
     private var isSettled: Bool {
         links.allSatisfy(\.isWhole) && nodes.allSatisfy { $0.pausedUntil <= time }
-            && nodes.allSatisfy { $0.isServing && $0.upNodes.count == nodes.count - 1 }
+            && nodes.allSatisfy { $0.node?.areLimitsFinal == true && $0.upNodes.count == nodes.count - 1 }
             // The dearest question comes last.
             && areGroupsEqual && isMetadataEqual
     }
@@ -237,6 +248,7 @@ extension ClusterWorld {
                 }
                 for ack in channel.acks { ledger.isCertain(ack) }
                 channel.acks = []
+                if let wrong = ledger.missingReply(to: channel) { throw ended(wrong) }
             }
         }
     }
@@ -269,21 +281,32 @@ extension ClusterWorld {
         for node in nodes {
             try visit(node) { client, channel in
                 client.declare(ClusterQueue(name: "probe-\(node.number)", declaredOn: node.number), on: channel)
-                for queue in ClusterTopology.quorum { client.publish(to: [queue.name], true, on: channel) }
+                for queue in ClusterTopology.common where queue.isQuorum {
+                    client.publish(to: ClusterAddress(queue.name), true, on: channel)
+                }
             }
         }
+    }
+
+    private var areDeadLettersKept: Bool {
+        nodes.contains { $0.node?.quorum.sortedMembers.contains { $0.machine.keptCount > 0 } == true }
     }
 
     /// Consumes all messages that are left in the queues.
     private func drain() throws(ClusterFailure) {
         let (client, channel) = try guest(of: random.pick(nodes))
         client.isDraining = true
-        for queue in ClusterTopology.all {
+        for queue in topology.stable + ClusterTopology.volatile {
             client.declare(queue, on: channel)
             client.startConsumer(of: queue.name, noAck: false, on: channel)
         }
         var before = -1
-        while statistics.deliveries != before || !channel.expected.isEmpty {
+        var idleSince = time
+        while statistics.deliveries != before || !channel.expected.isEmpty || areDeadLettersKept {
+            if statistics.deliveries != before { idleSince = time }
+            if time - idleSince > 2 * Self.recoveryMilliseconds * 1_000_000 {
+                throw ended("dead letters stay for ever")
+            }
             before = statistics.deliveries
             let waiting = channel.expected.count
             try run(600)

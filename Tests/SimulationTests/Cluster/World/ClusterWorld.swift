@@ -17,6 +17,7 @@ final class ClusterWorld {
     var statistics = ClusterStatistics()
     private(set) var failure: ClusterFailure?
     let weather: ClusterWeather
+    let topology: ClusterTopology
     let fault: ClusterFault?
     private let place: ClusterFault?
 
@@ -47,6 +48,7 @@ final class ClusterWorld {
         var random = SplitMix64(seed: seed)
         trace = Trace(isReadable: isReadable)
         weather = place.map { ClusterWeather(&random, for: $0) } ?? ClusterWeather(&random)
+        topology = ClusterTopology(weather.features)
         self.random = random
         nodes = (1...UInt32(weather.nodes)).map { ClusterNode($0, in: self) }
         for (place, low) in nodes.enumerated() {

@@ -10,20 +10,14 @@ extension ClusterWorld {
             ("mirrored-1", ["ha-mode": .string("all"), "ha-sync-mode": .string("automatic")]),
             ("mirrored-2", ["ha-mode": .string("exactly"), "ha-params": .int64(2)]),
         ]
-        var isDone = 0
         for (queue, definition) in definitions {
-            let policy = Policy(name: queue, pattern: "^\(queue)$", definition: definition)
-            nodes[0].node?.change(.setPolicy(virtualHost: "/", policy)) { _ in isDone += 1 }
-        }
-        nodes[0].node?.wake?()
-        guard try run(Self.recoveryMilliseconds, until: { isDone == definitions.count }) else {
-            throw ended("the policies of mirrored queues are not set")
+            try set(Policy(name: queue, pattern: "^\(queue)$", definition: definition))
         }
     }
 
     /// Checks that all nodes agree on the leaders, and that mirrors in sync hold what their leader holds.
     func checkMirrors() throws(ClusterFailure) {
-        for known in ClusterTopology.stable where known.isMirrored {
+        for known in ClusterTopology.mirrored {
             let queues = nodes.compactMap { $0.node?.virtualHosts["/"]?.queuesByName[known.name] }
             guard let mirroring = queues.first?.mirroring, queues.allSatisfy({ $0.mirroring == mirroring }) else {
                 throw ended("the nodes do not agree on who holds '\(known.name)'")
