@@ -45,7 +45,7 @@ extension Transport {
         case let error as IOError: .unreachable(address, reason: Self.reason(of: error))
         case ExchangeError.connectionClosed, HTTPParserError.invalidEOFState, NIOSSLError.uncleanShutdown,
             ChannelError.ioOnClosedChannel, ChannelError.eof:
-            .unreachable(address, reason: "the connection was closed")
+            .unreachable(address, reason: EndpointError.connectionClosed)
         case is HTTPParserError: .malformed("\(address) does not speak HTTP")
         default: .unreachable(address, reason: Self.reason(of: error))
         }
@@ -77,7 +77,7 @@ extension Transport {
     private static func reason(of error: IOError) -> String {
         switch error.errnoCode {
         case ECONNREFUSED: "connection refused"
-        case ECONNRESET, EPIPE: "the connection was closed"
+        case ECONNRESET, EPIPE: EndpointError.connectionClosed
         case EHOSTUNREACH, ENETUNREACH: "no route to the host"
         default: "error \(error.errnoCode)"
         }

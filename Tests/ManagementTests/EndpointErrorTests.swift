@@ -13,7 +13,7 @@ import Testing
             ),
             (
                 .timedOut("http://mq:15672", after: .milliseconds(1500)),
-                "http://mq:15672 gave no complete answer within 1.5 s; it may be overloaded, try again"
+                "http://mq:15672 gave no complete answer within 1.5 s; it may be overloaded"
             ),
             (
                 .forbidden("the list of nodes", tagNeeded: "monitoring"),

@@ -68,7 +68,7 @@ extension Node {
         }
         requests.removeAll { pending in
             guard case .control(let number) = pending.origin else { return false }
-            answerControl(number, .failed(.notServing(configuration.name)))
+            answerControl(number, .failed(.lostMajority(configuration.name)))
             return true
         }
         if !isTicking { wake?() }
@@ -120,6 +120,11 @@ extension ProtocolException {
     /// RabbitMQ's words to the clients of a broker that stops or pauses.
     static var brokerStops: ProtocolException {
         ProtocolException(.connectionForced, "broker forced connection closure with reason 'shutdown'")
+    }
+
+    /// The answer to a change that was under way: the other nodes may still commit it.
+    static func lostMajority(_ node: String) -> ProtocolException {
+        ProtocolException(.connectionForced, "node '\(node)' cannot reach a majority of its cluster any more")
     }
 
     /// The control plane asked for a change, and this node cannot reach a majority or has not caught up with it.

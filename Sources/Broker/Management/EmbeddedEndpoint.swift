@@ -158,6 +158,9 @@ public struct EmbeddedEndpoint: Inspecting, Administering {
         switch outcome {
         case .done(let count):
             return count
+        case .failed(ReplyCode.connectionForced.rawValue, _):
+            // No refusal: the other nodes may have the change, and commit it later.
+            throw .server(status: 503, reason: "the node stopped or lost its majority before the change was confirmed")
         case .failed(let code, let text):
             // A vhost that does not exist is "not allowed" in AMQP.
             let isMissing = [ReplyCode.notFound, .notAllowed].contains { $0.rawValue == code }

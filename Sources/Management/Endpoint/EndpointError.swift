@@ -39,6 +39,17 @@ extension EndpointError {
         }
     }
 
+    /// The reason of ``unreachable(_:reason:)`` for a connection that ended before the answer.
+    public static let connectionClosed = "the connection was closed"
+
+    /// Whether a change that ends with this error may have been made, or may still be.
+    public var leavesResultUnknown: Bool {
+        switch self {
+        case .timedOut, .cancelled, .malformed, .server(500..., _), .unreachable(_, Self.connectionClosed): true
+        default: false
+        }
+    }
+
     /// Whether the broker answered and refused the request.
     public var isRefusal: Bool {
         switch self {
@@ -58,7 +69,7 @@ extension EndpointError: CustomStringConvertible {
             case .noManagement(let address, let reason):
                 "\(address) has no management API (\(reason)); give the URL of the management plugin, usually port 15672"
             case .timedOut(let address, let limit):
-                "\(address) gave no complete answer within \(limit.secondsText) s; it may be overloaded, try again"
+                "\(address) gave no complete answer within \(limit.secondsText) s; it may be overloaded"
             case .unauthorized(let address):
                 "\(address) does not accept this user or password; check both"
             case .forbidden(let resource, let tag?):

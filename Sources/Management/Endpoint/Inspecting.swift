@@ -64,9 +64,14 @@ extension Inspecting {
 
     /// Reads page by page: for endpoints without a cheaper way.
     public func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
+        try await everyQueue(vhost: vhost, withStatistics: false)
+    }
+
+    /// Every queue, page by page. With statistics, 10,000 queues take RabbitMQ about 10 s.
+    public func everyQueue(vhost: String?, withStatistics: Bool) async throws(EndpointError) -> [QueueInfo] {
         var queues: [QueueInfo] = []
         var request = QueuePageRequest(
-            pageSize: EndpointCapabilities.largestPage, vhost: vhost, withStatistics: false)
+            pageSize: EndpointCapabilities.largestPage, vhost: vhost, withStatistics: withStatistics)
         while true {
             let page = try await self.queues(request)
             queues += page.items

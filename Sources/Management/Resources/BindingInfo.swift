@@ -37,6 +37,17 @@ public struct BindingInfo: Hashable, Sendable, Codable {
         self.propertiesKey = propertiesKey
     }
 
+    /// Whether a message with a routing key takes this binding of an exchange of some type. Nil if that depends on more
+    /// than is known here, such as the message's headers.
+    public func matches(_ key: String?, on exchangeType: String?) -> Bool? {
+        switch exchangeType {
+        case "fanout": true
+        case "direct": key.map { $0.utf8.elementsEqual(routingKey.utf8) }
+        case "topic": key.flatMap { TopicOverlap.patterns(routingKey, $0) }.map { !$0.isEmpty }
+        default: nil
+        }
+    }
+
     enum CodingKeys: String, CodingKey {
         case vhost, source, destination, arguments
         case destinationType = "destination_type"

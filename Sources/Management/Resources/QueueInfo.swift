@@ -15,6 +15,10 @@ public struct QueueInfo: Hashable, Sendable, Codable {
     public var autoDelete: Bool?
     /// Whether it belongs to one connection.
     public var exclusive: Bool?
+    /// The connection that an exclusive queue belongs to. RabbitMQ names it only with the single queue.
+    public var owner: Owner?
+    /// Whether a plugin owns it, so that the broker refuses to delete it (RabbitMQ 4).
+    public var isProtected: Bool?
     /// The arguments it was declared with.
     public var arguments: [String: JSONValue]
     /// The policy that applies to it.
@@ -93,6 +97,15 @@ public struct QueueInfo: Hashable, Sendable, Codable {
     /// Its consumers, given with the single queue only.
     public var consumerDetails: [ConsumerInfo]?
 
+    /// The connection of an exclusive queue.
+    public struct Owner: Hashable, Sendable, Codable {
+        /// The connection's name.
+        public var name: String
+
+        /// The connection with a name.
+        public init(name: String) { self.name = name }
+    }
+
     /// Its identity.
     public var id: QueueID { QueueID(vhost: vhost, name: name) }
 
@@ -107,6 +120,8 @@ public struct QueueInfo: Hashable, Sendable, Codable {
         case vhost, name, type, durable, exclusive, arguments, policy, node, state, messages, consumers, memory
         case leader, members, online
         case autoDelete = "auto_delete"
+        case owner = "owner_pid_details"
+        case isProtected = "internal"
         case messagesReady = "messages_ready"
         case messagesUnacknowledged = "messages_unacknowledged"
         case messageBytes = "message_bytes"
@@ -146,6 +161,8 @@ public struct QueueInfo: Hashable, Sendable, Codable {
         durable = container.lenient(.durable)
         autoDelete = container.lenient(.autoDelete)
         exclusive = container.lenient(.exclusive)
+        owner = container.lenient(.owner)
+        isProtected = container.lenient(.isProtected)
         policy = container.text(.policy)
         operatorPolicy = container.text(.operatorPolicy)
         effectivePolicyDefinition = container.lenient(.effectivePolicyDefinition)

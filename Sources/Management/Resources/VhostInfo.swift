@@ -10,6 +10,8 @@ public struct VhostInfo: Hashable, Sendable, Codable {
     public var tracing: Bool?
     /// The type of the queues that are declared without one; nil if the vhost names none.
     public var defaultQueueType: String?
+    /// Whether the broker refuses to delete it (RabbitMQ 4).
+    public var isProtected: Bool?
     /// Messages over all its queues.
     public var messages: Int?
     /// Messages waiting for a consumer.
@@ -27,6 +29,7 @@ public struct VhostInfo: Hashable, Sendable, Codable {
     enum CodingKeys: String, CodingKey {
         case name, description, tags, tracing, messages
         case defaultQueueType = "default_queue_type"
+        case isProtected = "protected_from_deletion"
         case messagesReady = "messages_ready"
         case messagesUnacknowledged = "messages_unacknowledged"
         case messageStats = "message_stats"
@@ -42,6 +45,7 @@ public struct VhostInfo: Hashable, Sendable, Codable {
         let type = container.text(.defaultQueueType)
         // RabbitMQ, for none.
         defaultQueueType = type == "undefined" ? nil : type
+        isProtected = container.lenient(.isProtected)
         messages = container.count(.messages)
         messagesReady = container.count(.messagesReady)
         messagesUnacknowledged = container.count(.messagesUnacknowledged)

@@ -95,6 +95,10 @@ extension Node {
         info.durable = queue.settings.isDurable
         info.autoDelete = queue.settings.isAutoDelete
         info.exclusive = queue.settings.exclusiveOwner != nil
+        // Each node numbers its own connections.
+        if queue.isLocal, let owner = queue.settings.exclusiveOwner {
+            info.owner = connections[owner].map { QueueInfo.Owner(name: $0.name) }
+        }
         info.arguments = queue.settings.arguments.json
         let policy = queue.policy
         info.policy = policy.flatMap { $0.name.isEmpty ? nil : $0.name }
