@@ -12,6 +12,7 @@ struct FaultTests {
         "kill-before-first-write",
         "confirm-before-disk",
         "quorum-messages-come-back",
+        "dialog-hides-cascade",
         "nested-arguments",
         "silent-connections-end-broker",
         "silent-connections-stay",

@@ -106,6 +106,7 @@ final class Desk {
             case .perform(let mutation):
                 let context = Mutation.Context(endpoint: endpoint, monitor: client, mover: mover, readings: readings)
                 await take(.performed(mutation, await mutation.run(context)))
+            case .verify(let mutation): await take(.verified(mutation, isDone: await mutation.isDone(at: endpoint)))
             case .read(let command): readings.follow(command, at: endpoint)
             default: client.follow(effect)
             }

@@ -187,7 +187,7 @@ func conditions() {
     let delete = Mutation.deleteQueue(QueueID(vhost: "/", name: "jobs"), ifEmpty: false, ifUnused: false)
     func dialog(type: String) -> ConfirmDialog {
         var dialog = ConfirmDialog(delete, at: .zero, ticket: Ticket(number: 1))
-        dialog.read(.success(.deleting(queue(ready: 5, type: type), bindings: [])))
+        dialog.read(.success(.deleting(queue(ready: 5, type: type))))
         return dialog
     }
     var classic = dialog(type: "classic")

@@ -142,6 +142,15 @@ extension ConsoleState {
         return effects
     }
 
+    /// Answers each reading among some effects: the change has these side effects.
+    mutating func answer(_ effects: [Effect], with found: SideEffects = SideEffects()) -> [Effect] {
+        var next: [Effect] = []
+        for case .reread(let ticket, _) in effects {
+            next += update(.reread(ticket, .success(BlastRadius(effects: found) { _ in [] })), at: now)
+        }
+        return next
+    }
+
     /// Types a text, one key after the other.
     @discardableResult
     mutating func enter(text: String) -> [Effect] { press(text.map(Key.character)) }

@@ -167,13 +167,15 @@ func deleteExchange() throws {
         return
     }
     let exchange = try #require(Fixture.exchanges.first { $0.id == id })
-    _ = state.update(.reread(ticket, .success(.deleting(exchange: exchange, bindings: 3))), at: state.now)
-    #expect(state.lines.contains { $0.contains("3 bindings will be deleted too") })
+    let bindings = ["a", "b", "c"].map { BindingInfo(vhost: "/", source: "orders", destination: $0) }
+    let radius = BlastRadius.deleting(exchange: exchange, effects: SideEffects(bindings: bindings))
+    _ = state.update(.reread(ticket, .success(radius)), at: state.now)
+    #expect(state.lines.contains { $0.contains("Also deletes 3 bindings: orders → a, orders → b, orders → c.") })
     #expect(state.lines.contains { $0.contains("820/s are published to it: the publishers' channels will be") })
     #expect(state.press([.enter]).isEmpty, "the focus starts on Cancel")
     _ = state.press([.control("d")])
     guard case .confirm(let dialog)? = state.dialog else { return }
-    _ = state.update(.reread(dialog.ticket, .success(.deleting(exchange: exchange, bindings: 3))), at: state.now)
+    _ = state.update(.reread(dialog.ticket, .success(radius)), at: state.now)
     #expect(performed(state.press([.tab, .enter])) == .deleteExchange(id))
 }
 
@@ -213,7 +215,9 @@ func publishing() throws {
     for key in "hello" { _ = state.press([.character(key)]) }
     _ = state.press([.tab, .tab, .tab])
     for key in "a=1 b=x" { _ = state.press([.character(key)]) }
-    let mutation = try #require(performed(state.press([.enter, .enter])))
+    let asked = state.press([.enter, .enter])
+    let effects = state.answer(asked)
+    let mutation = try #require(performed(effects))
     let (exchange, message) = (mutation.target, try #require(mutation.request as? OutgoingMessage))
     #expect(exchange == ObjectID(vhost: "/", name: "") && message.routingKey == "invoices")
     #expect(message.payload == Array("hello".utf8))

@@ -222,7 +222,8 @@ func bulkAfterSleep() throws {
 @Test("queues of which the broker gives no figures are not taken for empty: their number must be typed")
 func bulkUnknown() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
-    _ = state.press(["G", " ", .control("d")])
+    let asked = state.press(["G", " ", .control("d")])
+    _ = state.answer(asked)
     #expect(state.lines.contains { $0.contains("Deletes them with at least 0 ready and at least 0 unacked") })
     #expect(state.lines.contains { $0.contains("No message count for 1 queue: type 1") })
     #expect(sent(state.press([.tab, .tab, .enter])).isEmpty && state.dialog != nil)
@@ -232,7 +233,8 @@ func bulkUnknown() throws {
 @Test("deleting many messages at once wants the number of queues typed")
 func bulkTyped() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
-    _ = state.press(["*", .control("d"), .tab, .tab])
+    let asked = state.press(["*", .control("d"), .tab, .tab])
+    _ = state.answer(asked)
     #expect(state.press([.enter]).isEmpty && state.dialog != nil)
     _ = state.press([.backTab, "9", .tab])
     #expect(sent(state.press([.enter])).map(\.words.verb) == ["delete"])
@@ -247,8 +249,8 @@ func undo() throws {
     var queue = Fixture.queue("invoices", "quorum", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
     queue.arguments = ["x-max-length": 50_000]
     let binding = BindingInfo(vhost: "/", source: "orders", destination: "invoices", routingKey: "k")
-    let bindings = [BindingInfo(vhost: "/", source: "", destination: "invoices", routingKey: "invoices"), binding]
-    _ = state.update(.reread(ticket, .success(.deleting(queue, bindings: bindings))), at: state.now)
+    _ = state.update(
+        .reread(ticket, .success(.deleting(queue, effects: SideEffects(bindings: [binding])))), at: state.now)
     let delete = try #require(sent(state.press([.tab, .enter])).first)
     _ = state.update(.performed(delete, .success(.accepted)), at: state.now)
     #expect(state.lines[22].contains("u declares it again"))
@@ -305,7 +307,7 @@ func undoAgain() throws {
         return
     }
     let queue = Fixture.queue("invoices", "quorum", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
-    _ = state.update(.reread(ticket, .success(.deleting(queue, bindings: []))), at: state.now)
+    _ = state.update(.reread(ticket, .success(.deleting(queue))), at: state.now)
     let delete = try #require(sent(state.press([.tab, .enter])).first)
     _ = state.update(.performed(delete, .success(.accepted)), at: state.now)
     for result in [Result<MutationResult, EndpointError>.failure(.throttled(retryAfter: nil)), .success(.accepted)] {

@@ -1,7 +1,7 @@
-import Management
+public import Management
 
 /// The policies of a broker: which one applies to an object, and how one object gets other settings.
-struct PolicyBook {
+public struct PolicyBook {
     private struct Entry {
         let policy: PolicyInfo
         let pattern: PolicyPattern
@@ -23,9 +23,10 @@ struct PolicyBook {
     private let byName: [ObjectID: PolicyInfo]
     private let topPriority: [ExactName: Int]
     /// The policies whose patterns cannot be matched here.
-    private(set) var unreadable: [PolicyInfo] = []
+    public private(set) var unreadable: [PolicyInfo] = []
 
-    init(_ policies: [PolicyInfo]) {
+    /// Takes policies and operator policies.
+    public init(_ policies: [PolicyInfo]) {
         ordinary = Dictionary(grouping: policies.filter { !$0.isOperator }, by: \.vhost.exact)
         byName = Dictionary(policies.filter { !$0.isOperator }.map { ($0.id, $0) }) { $1 }
         topPriority = ordinary.mapValues { $0.map(\.priority).max() ?? 0 }
@@ -66,8 +67,18 @@ struct PolicyBook {
     /// policy without statistics. Of two numbers the smaller one counts (RabbitMQ, "Policies": operator policies).
     func definition(of queue: QueueInfo) -> [String: JSONValue] {
         if let reported = queue.effectivePolicyDefinition { return reported }
+        return definition(of: queue, whosePolicyIs: queue.policy)
+    }
+
+    /// The policy that a broker with these policies would choose for a queue, and the settings that would then apply.
+    public func choice(for queue: QueueInfo) -> (policy: String?, definition: [String: JSONValue]) {
+        let policy = matching(queue.id, queue.type ?? "classic", isOperator: false)?.name
+        return (policy, definition(of: queue, whosePolicyIs: policy))
+    }
+
+    private func definition(of queue: QueueInfo, whosePolicyIs policy: String?) -> [String: JSONValue] {
         let limiting = matching(queue.id, queue.type ?? "classic", isOperator: true)?.definition ?? [:]
-        return definition(queue.policy, in: queue.vhost).merging(limiting) { own, limit in
+        return definition(policy, in: queue.vhost).merging(limiting) { own, limit in
             guard let own = own.integerValue, let limit = limit.integerValue else { return limit }
             return .integer(min(own, limit))
         }

@@ -5,7 +5,8 @@ import Terminal
 extension Action {
     /// These come last in the help.
     static let console: [Action] = [
-        .stopMove, .pause, .past, .future, .copy, .export, .refresh, .interval, .panels, .actions, .command, .nextTheme,
+        .stopMove, .pause, .past, .future, .copy, .export, .refresh, .interval, .panels, .actions, .command,
+        .nextTheme,
         .redraw,
         .suspend, .help, .quit,
     ]
@@ -15,6 +16,10 @@ extension Action {
         description: "stop the running move of messages, the drill or the tail", scope: .everywhere,
         group: .change, needs: [.runningMove], footerRank: 4,
         run: { state in
+            guard state.isWorking else {
+                state.stopWaiting()
+                return []
+            }
             if state.drills.running != nil, state.panel == .drills || state.moving == nil {
                 state.drills.isStopping = true
                 return [.stop(.drill)]

@@ -34,6 +34,7 @@ extension ConsoleState {
         if action.isDangerous, past.shownTime != nil {
             return "old data is shown; press \(keyName(of: .pause)) for live data"
         }
+        if let refusal = majorityRefusal(of: action) { return refusal }
         for need in action.needs { if let reason = need.refusal(self) { return reason } }
         return action.needsSelection && targetObject == nil ? panel.noTarget : nil
     }

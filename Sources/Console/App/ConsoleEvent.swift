@@ -24,6 +24,8 @@ public enum ConsoleEvent: Sendable {
     case glance(of: String, Result<BrokerGlance, EndpointError>)
     /// A change has ended.
     case performed(Mutation, Result<MutationResult, EndpointError>)
+    /// The broker shows a change whose result was unknown, or does not; nil if it cannot tell.
+    case verified(Mutation, isDone: Bool?)
     /// The progress of the running move.
     case moving(MoveTally)
     /// The report of the running drill, so far or at its end.

@@ -115,6 +115,9 @@ struct Session {
             pendingChanges += 1
             let task = perform(mutation, shownAs: state.monitor.endpoint)
             if let job = mutation.job { jobs[job] = task }
+        case .verify(let mutation):
+            let (endpoint, mailbox) = (client.endpoint, mailbox)
+            Task { mailbox.post(.verified(mutation, isDone: await mutation.isDone(at: endpoint))) }
         case .stop(let job): jobs[job]?.cancel()
         case .read(let command): readings.follow(command, at: client.endpoint)
         case .copy(let text):

@@ -51,6 +51,10 @@ public struct ConsoleState: Sendable {
     private(set) var receiptAt: Duration = .zero
     /// Several changes that run one after the other.
     var bulkRun: BulkRun?
+    /// The changes that were sent and not answered, the oldest first.
+    var unknownResults: [UnknownResult] = []
+    /// The action that ran last. The open dialog belongs to it.
+    var lastAction: Action?
     /// The running move of messages.
     var moving: MoveUnderWay?
     /// The reports of drills, and the drill that runs.

@@ -25,6 +25,8 @@ public enum Effect: Hashable, Sendable {
     case reread(Ticket, Mutation)
     /// Log the change, make it, and log its result; answer with ``ConsoleEvent/performed(_:_:)``.
     case perform(Mutation)
+    /// Ask the broker whether a change without a result was made; answer with ``ConsoleEvent/verified(_:isDone:)``.
+    case verify(Mutation)
     /// End the running move or drill cleanly; it answers with ``ConsoleEvent/performed(_:_:)``.
     case stop(Mutation.Job)
     /// Control the tail, or the reading of a stream; answer with ``ConsoleEvent/read(_:)``.
@@ -64,7 +66,7 @@ extension PollingClient {
         case .pause(let isPaused): pause(isPaused)
         case .setInterval(let interval): setInterval(interval)
         case .openContext, .showContext, .pollContexts, .notify: break
-        case .reread, .perform, .stop, .read, .copy, .export, .redraw, .suspend, .quit: break
+        case .reread, .perform, .verify, .stop, .read, .copy, .export, .redraw, .suspend, .quit: break
         }
     }
 }

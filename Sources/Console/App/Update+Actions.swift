@@ -12,6 +12,7 @@ extension ConsoleState {
             receipt = .note("\(action.label): \(reason)")
             return []
         }
+        lastAction = action == .redraw ? lastAction : action.standIn(self) ?? action
         return panel.perform(&self, action) ?? (action.standIn(self) ?? action).run(&self)
     }
 

@@ -22,6 +22,18 @@ extension ConsoleState {
             "\(question.button.lowercased()): wait, \(run.verb) is still at \(run.done) of \(run.total)\(stop)")
     }
 
+    /// Reads the side effects of the changes that the open question is about.
+    mutating func readSideEffects(of cause: SideEffects.Cause) -> [Effect] {
+        guard case .bulk(var question) = dialog, var all = question.mutations.first else { return [] }
+        let ticket = nextTicket()
+        question.ticket = ticket
+        dialog = .bulk(question)
+        all.readBlastRadius = { endpoint throws(EndpointError) in
+            BlastRadius(effects: try await .read(cause, at: endpoint)) { _ in [] }
+        }
+        return [.reread(ticket, all)]
+    }
+
     /// Asks before the last change that can be undone is undone.
     mutating func askUndo() -> [Effect] {
         act(on: undoable.last) { state, undo in
@@ -45,7 +57,7 @@ extension ConsoleState {
         case .cancelled: closeDialog()
         case .confirmed:
             closeDialog()
-            if let refusal = gate.refusal(at: now) {
+            if let refusal = gate.refusal(at: now) ?? lastAction.flatMap(majorityRefusal) {
                 receipt = .note("\(bulk.button): \(refusal)")
                 return []
             }

@@ -76,6 +76,8 @@ extension ConsoleState {
             closeDialog()
             receipt = .note("\(confirmation.mutation.words.verb) \(confirmation.mutation.words.title): cancelled")
         case .confirmed:
+            // A refusal of the broker brings back the form that led here.
+            if sentForm?.mutation == confirmation.mutation { sentForm?.isAwaited = true }
             return send(confirmation.confirmed)
         }
         return []
@@ -84,10 +86,14 @@ extension ConsoleState {
     /// Sends a change that the user has confirmed.
     mutating func send(_ mutation: Mutation) -> [Effect] {
         closeDialog()
-        // Check again before sending: the console may be read-only, or the lock may have closed while the dialog was
-        // open.
-        if !mutation.onlyReads, let refusal = gate.refusal(at: now) {
+        // Check again before sending: the lock may have closed, or nodes may have gone, while the dialog was open.
+        if !mutation.onlyReads, let refusal = gate.refusal(at: now) ?? lastAction.flatMap(majorityRefusal) {
             receipt = .note("\(mutation.words.verb): \(refusal)")
+            return []
+        }
+        if unknownResults.contains(where: { $0.mutation == mutation }) {
+            receipt = .note(
+                "\(mutation.words.verb): the same change was sent, and its result is unknown")
             return []
         }
         if let refusal = mutation.refusal(self) {

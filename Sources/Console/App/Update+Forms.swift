@@ -22,7 +22,7 @@ extension ConsoleState {
         case .stays: dialog = .form(form)
         case .cancelled: closeDialog()
         case .done(.change(let mutation)):
-            let effects = send(mutation)
+            let effects = mutation.asksOnSideEffects ? confirm(mutation) : send(mutation)
             // Without effects the console itself has refused, for example because its lock has closed.
             let reason = effects.isEmpty ? receipt?.text : nil
             sentForm = SentForm(form: form.refused(reason, at: now), mutation: mutation)
@@ -40,7 +40,7 @@ extension ConsoleState {
         sentForm = nil
         if case .success = result, sent.isAwaited, let ref = mutation.creates { self[ref.panel].awaited = ref }
         // After a timeout the change may have been made: do not invite the user to send it twice.
-        guard case .failure(let error) = result, !error.isUnanswered, error != .cancelled else { return }
+        guard case .failure(let error) = result, !error.isUnanswered, !error.leavesResultUnknown else { return }
         let form = sent.form.refused(error.message, at: now)
         if sent.isAwaited, dialog == nil {
             dialog = .form(form)

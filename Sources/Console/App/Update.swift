@@ -25,11 +25,12 @@ extension ConsoleState {
             if isTooSmall, case .confirm? = dialog { closeDialog() }
         case .monitor(let monitor):
             take(monitor)
-        case .reread(let ticket, let result): reread(ticket, result)
+        case .reread(let ticket, let result): effects += reread(ticket, result)
         case .contextOpened(let ticket, .success): effects += opened(ticket, failure: nil)
         case .contextOpened(let ticket, .failure(let error)): effects += opened(ticket, failure: error)
         case .glance(let context, let result): take(result, of: context)
         case .performed(let mutation, let result): effects += performed(mutation, result)
+        case .verified(let mutation, let isDone): effects += verified(mutation, isDone: isDone)
         case .moving(let tally): moving?.tally = tally
         case .drilled(let report): take(report)
         case .read(let news): take(news)
@@ -93,6 +94,7 @@ extension ConsoleState {
         effects += followFocus()
         for panel in Panel.all { effects += panel.afterEvent(&self) }
         effects += watchProblems()
+        effects += checkUnknownResults()
         if case .confirm(var confirmation) = dialog {
             let ticket = nextTicket()
             if confirmation.wantsReading(at: now, as: ticket) {
@@ -114,8 +116,13 @@ extension ConsoleState {
 
     // MARK: Answers
 
-    private mutating func reread(_ ticket: Ticket, _ result: Result<BlastRadius, EndpointError>) {
-        guard case .confirm(var confirmation) = dialog, confirmation.ticket == ticket else { return }
+    private mutating func reread(_ ticket: Ticket, _ result: Result<BlastRadius, EndpointError>) -> [Effect] {
+        if case .bulk(var bulk) = dialog, bulk.ticket == ticket {
+            (bulk.ticket, bulk.effects) = (nil, result.map(\.effects))
+            dialog = .bulk(bulk)
+        }
+        guard case .confirm(var confirmation) = dialog, confirmation.ticket == ticket else { return [] }
+        if confirmation.isNeedless(after: result) { return send(confirmation.mutation) }
         let interval = monitor.capabilities?.statisticsInterval ?? .zero
         confirmation.read(
             result.map { radius in
@@ -124,9 +131,11 @@ extension ConsoleState {
                 return radius
             })
         dialog = .confirm(confirmation)
+        return []
     }
 
     private mutating func performed(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>) -> [Effect] {
+        watch(mutation, after: result)
         if bulkRun?.sent == mutation {
             bulkRun?.took(result)
             if let done = bulkRun?.completedUndo { undoable.removeAll { $0.target == done.target } }
@@ -136,13 +145,18 @@ extension ConsoleState {
         mutation.didEnd(&self, result)
         finishForm(of: mutation, result)
         guard case .success = result else { return [] }
+        conclude(mutation)
+        return [.refresh]
+    }
+
+    /// Follows a change that was made: closes what it has removed, and offers its undo.
+    mutating func conclude(_ mutation: Mutation) {
         if let ref = mutation.removes { close(ref) }
         if let undo = mutation.undo {
             undoable.append(undo)
             let key = keyName(of: .undo)
             receipt?.text += "; \(key) \(undo.hint)"
         }
-        return [.refresh]
     }
 
     /// Closes the detail of an object that is gone.

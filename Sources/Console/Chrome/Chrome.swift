@@ -8,7 +8,11 @@ enum Chrome {
         drawTabs(state, row: layout.tabs, &canvas)
         if let row = layout.upperRule { canvas.rule(row: row, state.settings.context?.color?.role ?? .rule) }
         if let row = layout.lowerRule { canvas.rule(row: row) }
-        let top = drawReceipt(state, row: layout.receipt, &canvas)
+        var top = drawReceipt(state, row: layout.receipt, &canvas)
+        if let line = state.unknownResultLine {
+            canvas.fill(Rect(column: 0, row: top - 1, columns: canvas.size.columns, rows: 1), .text)
+            top = drawWords(line, .warning, sign: ("?", .warning), hint: state.unknownResultHint, row: top - 1, &canvas)
+        }
         if let row = layout.lowerRule { drawMove(state, row: min(row, top - 1), &canvas) }
         if state.isSnapshot { return }
         drawFooter(state, row: layout.footer, &canvas)

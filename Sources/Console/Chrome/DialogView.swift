@@ -37,6 +37,9 @@ enum DialogView {
         }
     }
 
+    /// Enough for a sentence with five long names on the narrowest screen.
+    private static let maxSentenceLines = 12
+
     private static func width(_ canvas: Canvas) -> Int { min(64, canvas.size.columns - 6) }
 
     /// A form grows with the screen, so that long arguments can be read.
@@ -66,15 +69,14 @@ enum DialogView {
             lines += TextWidth.wrap(error.message, width, limit: 4).map { .text($0, .critical) }
         case .known(let radius):
             for sentence in radius.sentences(at: state.now) {
-                lines += TextWidth.wrap(sentence, width, limit: 3).map { .text($0, .text) }
+                lines += TextWidth.wrap(sentence, width, limit: maxSentenceLines).map { .text($0, .text) }
             }
         }
         let focus = confirmation.focus
         if confirmation.stops.contains(.name) {
             let reason = confirmation.typingReason == .manyMessages ? "Many messages" : "No message count yet"
-            let request =
-                confirmation.typingReason == .always
-                ? "Type the \(confirmation.mutation.words.noun)'s name" : "\(reason): type the queue's name"
+            let name = "the \(confirmation.mutation.words.noun)'s name"
+            let request = confirmation.typingReason == .always ? "Type \(name)" : "\(reason): type \(name)"
             lines += [.empty, .text("\(request) to confirm.", .warning)]
             lines.append(.field("name", confirmation.typedName, isFocused: focus == .name))
             if confirmation.refusedPaste { lines.append(.text("Type the name; pasting is disabled.", .warning)) }
@@ -103,7 +105,7 @@ enum DialogView {
     }
 
     private static func lines(_ bulk: BulkDialog, at now: Duration, width: Int) -> [Line] {
-        var lines: [Line] = bulk.sentences(at: now).flatMap { TextWidth.wrap($0, width, limit: 3) }
+        var lines: [Line] = bulk.sentences(at: now).flatMap { TextWidth.wrap($0, width, limit: maxSentenceLines) }
             .map { .text($0, .text) }
         if let typingReason = bulk.typingReason {
             let text = "\(typingReason): type \(bulk.mutations.count), the number of queues, to confirm."
@@ -186,6 +188,12 @@ enum DialogView {
             columns: inner + 4, rows: height)
         drawFrame(area, title: title, &canvas)
         let shown = fit(lines, rows: height - 2)
+        let hidden = lines.count(where: \.isText) - shown.count(where: \.isText)
+        if hidden > 0 {
+            canvas.put(
+                " \(hidden) more \(hidden == 1 ? "line" : "lines") ", .warning, column: area.column + 2,
+                row: area.row + area.rows - 1, on: .dialog)
+        }
         for (place, line) in shown.enumerated() {
             draw(line, in: Rect(column: area.column + 2, row: area.row + 1 + place, columns: inner, rows: 1), &canvas)
         }
@@ -223,7 +231,7 @@ enum DialogView {
                 lines.remove(at: blank)
                 continue
             }
-            let texts = lines.indices.filter { if case .text = lines[$0] { true } else { false } }
+            let texts = lines.indices.filter { lines[$0].isText }
             if texts.count > keptTexts, let last = texts.last {
                 lines.remove(at: last)
                 continue
@@ -328,6 +336,8 @@ enum DialogView {
 }
 
 extension DialogView.Line {
+    fileprivate var isText: Bool { if case .text = self { true } else { false } }
+
     /// Whether it is a choice, or a part of one.
     fileprivate var isChoice: Bool {
         switch self {

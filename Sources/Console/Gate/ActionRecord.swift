@@ -85,10 +85,7 @@ public struct ActionRecord: Codable, Hashable, Sendable {
             case .accepted, .compared, .published: break
             }
         case .failure(let failure):
-            switch failure {
-            case .timedOut, .cancelled, .malformed: outcome = .unknown
-            default: outcome = .failed
-            }
+            outcome = failure.leavesResultUnknown ? .unknown : .failed
             error = failure.message
         }
     }

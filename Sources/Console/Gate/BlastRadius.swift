@@ -13,6 +13,8 @@ public struct BlastRadius: Sendable {
     var allowsOptions = false
     /// How to undo the change; nil if that is not possible.
     var undo: Undo?
+    /// What the change does to other objects and their messages.
+    var effects = SideEffects()
     /// When it was read, in the monitor's time.
     var readAt: Duration = .zero
     /// How much older the broker's own statistics may be.
@@ -23,7 +25,14 @@ public struct BlastRadius: Sendable {
     /// What the change will do, with the age of the figures at a time.
     func sentences(at now: Duration) -> [String] {
         let age = "\(Figures.age(max(.zero, now - readAt))) old"
-        guard statisticsInterval > .zero else { return describe(age) }
-        return describe("\(age), statistics update every \(Figures.age(statisticsInterval))")
+        let lag = statisticsInterval > .zero ? ", statistics update every \(Figures.age(statisticsInterval))" : ""
+        let own = describe(age + lag)
+        // A low screen cuts the last sentences, and the side effects are what the user does not expect.
+        return own.prefix(1) + effects.sentences + own.dropFirst()
+    }
+
+    /// Whether the change and its side effects destroy many messages; nil if the broker does not provide the number.
+    var losesManyMessages: Bool? {
+        lostMessages.map { [$0, effects.lostMessages].saturatedSum > Self.typedNameLimit }
     }
 }

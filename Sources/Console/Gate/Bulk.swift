@@ -17,6 +17,10 @@ struct BulkDialog: Sendable {
     /// Why the number of queues must be typed; nil if a key is enough.
     let typingReason: String?
     let openedAt: Duration
+    /// The request that reads the side effects; nil once they are known, or if the changes have none.
+    var ticket: Ticket?
+    /// The side effects of all changes together.
+    var effects = Result<SideEffects, EndpointError>.success(SideEffects())
     private(set) var focus = Focus.cancel
     private(set) var field = TextField()
 
@@ -35,10 +39,20 @@ struct BulkDialog: Sendable {
         openedAt = now
     }
 
-    var canConfirm: Bool { typingReason == nil || field.text == "\(mutations.count)" }
+    var canConfirm: Bool {
+        guard ticket == nil, case .success = effects else { return false }
+        return typingReason == nil || field.text == "\(mutations.count)"
+    }
 
     /// What the changes do, in whole sentences.
-    func sentences(at now: Duration) -> [String] { words(Figures.age(age(at: now))) }
+    func sentences(at now: Duration) -> [String] {
+        let own = words(Figures.age(age(at: now)))
+        switch effects {
+        case .success where ticket != nil: return own + ["Reading what goes with them …"]
+        case .success(let effects): return own + effects.sentences
+        case .failure(let error): return own + ["What goes with them is not known: \(error.message)"]
+        }
+    }
 
     /// The age of the figures; nil if there are none.
     private func age(at now: Duration) -> Duration? { listedAt.map { max(.zero, now - $0) } }
@@ -106,6 +120,8 @@ struct BulkRun: Sendable {
         case .failure(let error):
             failed += 1
             firstError = firstError ?? error.message
+            // Each further change would wait as long, and might be carried out at any later time.
+            if error.leavesResultUnknown { stop(because: "the last result is unknown") }
             // The object was not restored. If another object has its name now, the next steps must not change that one.
             if undo != nil, done == 1 {
                 isRestored = false

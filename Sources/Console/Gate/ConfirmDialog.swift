@@ -81,6 +81,14 @@ struct ConfirmDialog: Sendable {
         if case .known(let radius) = reading { now - radius.readAt > BlastRadius.longestAge } else { false }
     }
 
+    /// Whether the dialog was opened only to look for side effects, and the first reading has found none.
+    func isNeedless(after result: Result<BlastRadius, EndpointError>) -> Bool {
+        guard mutation.asksOnSideEffects, case .pending = reading, case .success(let radius) = result else {
+            return false
+        }
+        return radius.effects.isEmpty
+    }
+
     /// The object was read.
     mutating func read(_ result: Result<BlastRadius, EndpointError>) {
         isReadingAgain = false
@@ -88,7 +96,7 @@ struct ConfirmDialog: Sendable {
         case .success(let radius):
             reading = .known(radius)
             let before = typingReason
-            switch radius.lostMessages.map({ $0 > BlastRadius.typedNameLimit }) {
+            switch radius.losesManyMessages {
             case _ where radius.needsTypedName: typingReason = .always
             case true?: typingReason = .manyMessages
             case nil: typingReason = typingReason ?? .unknown

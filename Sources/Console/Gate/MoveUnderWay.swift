@@ -54,10 +54,14 @@ extension MoveTally {
     }
 }
 
+extension ConsoleState {
+    /// Whether a move, a tail or a drill is running.
+    var isWorking: Bool { moving != nil || reading?.isActive == true || drills.running != nil }
+}
+
 extension Need {
     static let runningMove: Need = Need {
-        $0.moving == nil && $0.reading?.isActive != true && $0.drills.running == nil
-            ? "no move, tail or drill is running" : nil
+        $0.isWorking || !$0.unknownResults.isEmpty ? nil : "no move, tail or drill is running"
     }
 
     static let noRunningMove = Need { state in

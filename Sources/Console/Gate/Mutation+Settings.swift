@@ -29,7 +29,7 @@ extension Mutation {
             perform: { context throws(EndpointError) in
                 try await context.endpoint.configuring.clear([id])
                 return .accepted
-            })
+            }, evidence: .targetIsGone)
     }
 }
 

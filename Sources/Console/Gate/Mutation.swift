@@ -18,6 +18,8 @@ public struct Mutation: Sendable {
     var readBlastRadius: @Sendable (any Inspecting) async throws(EndpointError) -> BlastRadius = { _ in
         BlastRadius { _ in [] }
     }
+    /// Whether its form leads to a confirmation if ``readBlastRadius`` finds side effects.
+    var asksOnSideEffects = false
     /// Switches in the confirmation.
     var options: [Option] = []
     /// What the monitor must poll while the user confirms.
@@ -29,6 +31,8 @@ public struct Mutation: Sendable {
     var willStart: @Sendable (inout ConsoleState) -> [Effect] = { _ in [] }
     /// Makes the change.
     let perform: @Sendable (Context) async throws(EndpointError) -> MutationResult
+    /// How to find out later whether the change was made, if the broker does not answer; nil if no state shows that.
+    var evidence: Evidence?
     /// Whether ``perform`` only reads from the broker, so that a read-only or locked console allows it.
     var onlyReads = false
     /// Whether ``perform`` connects over AMQP, so that the confirmation names that address.

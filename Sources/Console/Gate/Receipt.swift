@@ -55,9 +55,8 @@ struct Receipt: Hashable, Sendable {
                 text: "\(what): \(tally.words(order))")
         case .success(.accepted):
             return Receipt(outcome: .accepted, text: "\(what): accepted")
-        case .failure(.timedOut(let address, let limit)):
-            let timeout = EndpointError.timedOut(address, after: limit).message
-            return Receipt(outcome: .failed, text: "\(what): result unknown: \(timeout)")
+        case .failure(let error) where error.leavesResultUnknown && !mutation.onlyReads:
+            return Receipt(outcome: .failed, text: "\(what): result unknown: \(error.message)")
         case .failure(let error):
             return Receipt(outcome: .failed, text: "\(what): \(error.message)")
         }

@@ -47,19 +47,19 @@ extension Mutation {
                 guard let connection = page.items.first(where: { $0.name == name }) else {
                     throw .notFound("connection '\(name)'")
                 }
-                return .closing(connection)
+                return .closing(connection, effects: try await .read(.close([connection]), at: endpoint))
             },
             perform: { context throws(EndpointError) in
                 try await context.endpoint.closeConnection(name: name, reason: reason)
                 return .accepted
-            })
+            }, evidence: .targetIsGone)
     }
 }
 
 extension BlastRadius {
-    static func closing(_ connection: ConnectionInfo) -> BlastRadius {
+    static func closing(_ connection: ConnectionInfo, effects: SideEffects = SideEffects()) -> BlastRadius {
         let channels = connection.channels.map { $0 == 1 ? "1 channel" : "\(Figures.exact($0)) channels" }
-        return BlastRadius { age in
+        return BlastRadius(effects: effects) { age in
             [
                 "\(connection.title) (user \(connection.user ?? "–")) loses \(channels ?? "its channels") (\(age)).",
                 "Its unacknowledged deliveries are requeued. Most clients reconnect.",

@@ -43,38 +43,37 @@ extension Mutation {
     static func bind(_ binding: BindingInfo) -> Mutation {
         Mutation(
             words: Words(verb: "bind", inProgress: "Binding", noun: "binding", title: binding.title),
-            target: binding.target,
+            target: binding.destinationID,
             logged: binding.logged,
             perform: { context throws(EndpointError) in
                 try await context.endpoint.bind(binding)
                 return .accepted
-            })
+            }, evidence: .binding(binding))
     }
 
     /// Removes a binding.
     static func unbind(_ binding: BindingInfo) -> Mutation {
         Mutation(
             words: Words(verb: "unbind", inProgress: "Unbinding", noun: "binding", title: binding.title),
-            target: binding.target,
+            target: binding.destinationID,
             logged: binding.logged,
             readBlastRadius: { endpoint throws(EndpointError) in
-                let source = ObjectID(vhost: binding.vhost, name: binding.source)
-                guard try await endpoint.bindings(.fromExchange(source)).contains(binding) else {
+                guard try await endpoint.bindings(.fromExchange(binding.sourceID)).contains(binding) else {
                     throw .notFound("the binding from '\(binding.source)' to '\(binding.destination)'")
                 }
-                return BlastRadius { _ in [binding.removalSentence] }
+                return BlastRadius(effects: try await .read(.unbind(binding), at: endpoint)) { _ in
+                    [binding.removalSentence]
+                }
             },
             perform: { context throws(EndpointError) in
                 try await context.endpoint.unbind(binding)
                 return .accepted
-            })
+            }, evidence: .targetIsGone)
     }
 }
 
 extension BindingInfo {
     fileprivate var title: String { "\(source) → \(destination)" }
-
-    fileprivate var target: ObjectID { ObjectID(vhost: vhost, name: destination) }
 
     fileprivate var logged: [String: JSONValue] {
         [

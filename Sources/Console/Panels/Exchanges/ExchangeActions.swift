@@ -32,7 +32,8 @@ extension Action {
     static let publish = Action(
         name: "publish", defaultKeys: ["P"], label: "publish",
         description: "publish a message",
-        group: .change, isDangerous: true, needsSelection: true, needs: [.notInternal], footerRank: 6, naming: .target,
+        group: .change, isDangerous: true, needsSelection: true, needs: [.notInternal, QueueCheck.hasMajority.need],
+        footerRank: 6, naming: .target,
         run: { state in
             if let queue = state.targetQueue {
                 let exchange = ObjectID(vhost: queue.vhost, name: "")
@@ -74,7 +75,7 @@ extension Mutation {
             perform: { context throws(EndpointError) in
                 try await context.endpoint.declareExchange(vhost: id.vhost, name: id.name, settings: settings)
                 return .accepted
-            }, creates: .exchange(id))
+            }, evidence: .exchange(id, exists: true), creates: .exchange(id))
     }
 
     /// Deletes an exchange with its bindings.
@@ -84,16 +85,15 @@ extension Mutation {
             target: id,
             readBlastRadius: { endpoint throws(EndpointError) in
                 // Fails if the exchange does not exist.
-                let outgoing = try await endpoint.bindings(.fromExchange(id))
-                let incoming = try await endpoint.bindings(.toExchange(id))
+                let effects = try await SideEffects.read(.deleteExchange(id), at: endpoint)
                 let page = try await endpoint.exchanges(ListRequest(nameFilter: id.name, vhost: id.vhost))
-                return .deleting(exchange: page.items.first { $0.id == id }, bindings: outgoing.count + incoming.count)
+                return .deleting(exchange: page.items.first { $0.id == id }, effects: effects)
             },
             perform: { context throws(EndpointError) in
                 try await context.endpoint.deleteExchange(vhost: id.vhost, name: id.name, ifUnused: false)
                 return .accepted
             },
-            removes: .exchange(id))
+            evidence: .exchange(id, exists: false), removes: .exchange(id))
     }
 
     /// Publishes a message to an exchange.
@@ -101,10 +101,16 @@ extension Mutation {
         Mutation(
             words: Words(
                 verb: "publish to", inProgress: "Publishing to", noun: "exchange",
-                title: id.name.isEmpty ? message.routingKey : id.name),
+                title: id.name.isEmpty ? message.routingKey : id.name, button: "Publish"),
             target: id,
             logged: ["routing_key": .string(message.routingKey), "payload_bytes": .integer(message.payload.count)],
             request: message,
+            readBlastRadius: { endpoint throws(EndpointError) in
+                BlastRadius(effects: try await .read(.publish(to: id, key: message.routingKey), at: endpoint)) { age in
+                    ["The message goes to a queue with a length limit (\(age))."]
+                }
+            },
+            asksOnSideEffects: true,
             perform: { context throws(EndpointError) in
                 .published(routed: try await context.endpoint.publish(message, vhost: id.vhost, exchange: id.name))
             })
@@ -112,11 +118,10 @@ extension Mutation {
 }
 
 extension BlastRadius {
-    static func deleting(exchange: ExchangeInfo?, bindings: Int) -> BlastRadius {
-        BlastRadius { age in
-            let count = bindings == 1 ? "1 binding" : "\(Figures.exact(bindings)) bindings"
+    static func deleting(exchange: ExchangeInfo?, effects: SideEffects) -> BlastRadius {
+        BlastRadius(effects: effects) { age in
             var sentences = [
-                bindings == 0 ? "Nothing is bound to it (\(age))." : "\(count) will be deleted too (\(age))."
+                "\(effects.bindings.isEmpty ? "Nothing is bound to it" : "Deletes the exchange") (\(age))."
             ]
             if let rate = exchange?.publishIn?.rate, rate > 0 {
                 sentences.append(

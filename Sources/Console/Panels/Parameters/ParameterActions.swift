@@ -32,6 +32,16 @@ extension Mutation {
         Mutation(
             words: Words(verb: "set", inProgress: "Setting", noun: "parameter", title: typed.name), target: typed.id,
             logged: ["component": .string(typed.component), "value": typed.hidingPasswords.value], request: typed,
+            readBlastRadius: { endpoint throws(EndpointError) in
+                let parameter = ParameterInfo(
+                    vhost: typed.id.vhost, component: typed.component, name: typed.name, value: typed.value)
+                guard case .operatorPolicy(var policy)? = try parameter.settings(in: typed.id.vhost).first else {
+                    return BlastRadius { _ in [] }
+                }
+                policy.isOperator = true
+                return try await .setting(policy, at: endpoint)
+            },
+            asksOnSideEffects: typed.component == ParameterInfo.operatorPolicyComponent,
             perform: { context throws(EndpointError) in
                 let endpoint = try context.endpoint.configuring
                 let stored = try await typed.stored(endpoint)
@@ -58,6 +68,9 @@ extension Mutation {
                 guard let stored = try await known.stored(endpoint) else {
                     throw .notFound("parameter '\(known.name)'")
                 }
+                if known.component == ParameterInfo.operatorPolicyComponent {
+                    return try await .clearing(policy: known.id, isOperator: true, at: endpoint)
+                }
                 let sentences = [effect(ofClearing: known.component), "Its value: \(stored.hidingPasswords.value)"]
                 return BlastRadius { _ in sentences }
             },
@@ -70,7 +83,7 @@ extension Mutation {
                 }
                 return .accepted
             },
-            removes: known.ref)
+            evidence: .targetIsGone, removes: known.ref)
     }
 
     private static func effect(ofClearing component: String) -> String {
@@ -78,7 +91,6 @@ extension Mutation {
         case "shovel": "The shovel stops and is deleted."
         case "federation-upstream", "federation-upstream-set": "The federation links that use it stop."
         case ParameterInfo.limitsComponent: "All limits of the vhost end."
-        case ParameterInfo.operatorPolicyComponent: "The operator policy ends at once."
         default: "The \(component) parameter is deleted."
         }
     }

@@ -106,7 +106,7 @@ extension Mutation {
             perform: { context throws(EndpointError) in
                 try await context.endpoint.configuring.set([setting])
                 return .accepted
-            })
+            }, evidence: .setting(setting))
     }
 
     /// Clears a permission.
@@ -116,7 +116,7 @@ extension Mutation {
         return clear("permission", id, title: "permission of \(cell.title)") { endpoint throws(EndpointError) in
             let user = try await ListedUser.read(endpoint, user: name)
             guard let permission = user.permission(in: vhost) else { throw .notFound(id.description) }
-            var sentences = ["The broker will refuse connections of \(name) to this vhost."]
+            var sentences = ["The broker will refuse connections of \(name) to this vhost. Open connections stay."]
             if isLogin { sentences.append("This console is logged in as \(name), and will no longer see its queues.") }
             sentences.append("Now: \(permission.expressions)")
             if !user.topicPermissions(in: vhost).isEmpty { sentences.append("Its topic permissions stay.") }

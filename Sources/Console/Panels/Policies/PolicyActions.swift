@@ -66,6 +66,8 @@ extension Mutation {
                 "pattern": .string(policy.pattern), "apply_to": .string(policy.appliesTo),
                 "priority": .integer(policy.priority), "definition": .object(policy.definition),
             ],
+            readBlastRadius: { endpoint throws(EndpointError) in try await .setting(policy, at: endpoint) },
+            asksOnSideEffects: true,
             perform: { context throws(EndpointError) in
                 if policy.isOperator {
                     try await context.endpoint.configuring.set([.operatorPolicy(policy)])
@@ -73,7 +75,7 @@ extension Mutation {
                     try await context.endpoint.setPolicy(policy)
                 }
                 return .accepted
-            }, creates: policy.ref)
+            }, evidence: .policy(policy), creates: policy.ref)
     }
 
     /// Clears a policy.
@@ -82,14 +84,13 @@ extension Mutation {
             words: Words(verb: "clear", inProgress: "Clearing", noun: "policy", title: id.name),
             target: id,
             readBlastRadius: { endpoint throws(EndpointError) in
-                let reading = try await PolicyReading.read(endpoint, id)
-                return BlastRadius { reading.sentences(age: $0) }
+                try await .clearing(policy: id, isOperator: false, at: endpoint)
             },
             perform: { context throws(EndpointError) in
                 try await context.endpoint.clearPolicy(vhost: id.vhost, name: id.name)
                 return .accepted
             },
-            removes: .policy(id))
+            evidence: .targetIsGone, removes: .policy(id))
     }
 
     /// Clears an operator policy.
@@ -97,11 +98,26 @@ extension Mutation {
         var mutation = clear(
             "operator policy", Setting.ID(.operatorPolicy, vhost: id.vhost, name: id.name)
         ) { endpoint throws(EndpointError) in
-            let reading = try await PolicyReading.read(endpoint, id, isOperator: true)
-            return BlastRadius { reading.sentences(age: $0) }
+            try await .clearing(policy: id, isOperator: true, at: endpoint)
         }
         mutation.removes = .operatorPolicy(id)
         return mutation
+    }
+}
+
+extension BlastRadius {
+    static func setting(_ policy: PolicyInfo, at endpoint: any Inspecting) async throws(EndpointError) -> BlastRadius {
+        BlastRadius(effects: try await .read(.setPolicy(policy), at: endpoint)) { age in
+            ["Applies at once: \(policy.settings) (\(age))."]
+        }
+    }
+
+    static func clearing(
+        policy id: ObjectID, isOperator: Bool, at endpoint: any Inspecting
+    ) async throws(EndpointError) -> BlastRadius {
+        let reading = try await PolicyReading.read(endpoint, id, isOperator: isOperator)
+        let effects = try await SideEffects.read(.clearPolicy(id, isOperator: isOperator), at: endpoint)
+        return BlastRadius(effects: effects) { reading.sentences(age: $0) }
     }
 }
 

@@ -28,14 +28,20 @@ extension Action {
         naming: .target,
         run: { $0.askToChangeQueues("purge", purgeChecks, Mutation.purgeQueue) })
 
-    private static let deleteChecks: [QueueCheck] = [.addressable, .notExclusive]
+    private static let deleteChecks: [QueueCheck] = [.addressable, .notExclusive, .notProtected, .hasMajority]
 
     static let deleteQueue = Action(
         name: "delete", defaultKeys: [.control("d")], label: "delete",
         description: "delete the queue with its messages",
         group: .change, isDangerous: true, needsSelection: true, needs: deleteChecks.map(\.need), footerRank: 4,
         naming: .target,
-        run: { $0.askToChangeQueues("delete", deleteChecks) { .deleteQueue($0, ifEmpty: false, ifUnused: false) } })
+        run: { state in
+            let effects = state.askToChangeQueues("delete", deleteChecks) {
+                .deleteQueue($0, ifEmpty: false, ifUnused: false)
+            }
+            guard case .bulk(let question) = state.dialog else { return effects }
+            return state.readSideEffects(of: .deleteQueues(question.mutations.map(\.target)))
+        })
 
     static let undo = Action(
         name: "undo", defaultKeys: ["u"], label: "undo",

@@ -25,15 +25,28 @@ struct QueueCheck: Sendable {
         state.isEmbedded ? nil : queue.vhost.urlProblem ?? queue.name.urlProblem ?? queue.name.amqpProblem
     }
 
+    static let notProtected = QueueCheck { queue, _ in queue.protection }
+
+    /// The queue's own figures may be older than the list of nodes, and the other way round.
+    static let hasMajority = QueueCheck { queue, state in
+        let down = (state.monitor.nodes.value ?? []).filter { $0.running == false }.map(\.name)
+        let members = Set(queue.members ?? [])
+        let isMinority = !members.isEmpty && members.subtracting(down).count <= members.count / 2
+        return isMinority || queue.state == "minority" ? "the queue is unavailable: most of its members are down" : nil
+    }
+
     static let reachable = QueueCheck { queue, state in
-        if queue.isDown {
-            return queue.state == "minority"
-                ? "the queue is unavailable: most of its members are down" : "the queue is \(queue.state ?? "down")"
-        }
+        if let refusal = hasMajority.refusal(queue, state) { return refusal }
+        if queue.isDown { return "the queue is \(queue.state ?? "down")" }
         let node = state.monitor.nodes.value?.first { $0.name == queue.node }
         return node?.running == false ? "its node \(queue.node ?? "") is down" : nil
     }
 
     /// `reason` tells why the action does not work on a stream.
     static func noStream(_ reason: String) -> QueueCheck { QueueCheck { queue, _ in queue.isStream ? reason : nil } }
+}
+
+extension QueueInfo {
+    /// Why the broker would refuse to delete it; nil if it would not.
+    var protection: String? { isProtected == true ? "the queue is protected: a plugin of the broker owns it" : nil }
 }

@@ -15,7 +15,7 @@ extension Mutation {
             perform: { context throws(EndpointError) in
                 try await context.endpoint.declareQueue(vhost: id.vhost, name: id.name, settings: settings)
                 return .accepted
-            }, creates: .queue(id))
+            }, evidence: .queue(id, exists: true), creates: .queue(id))
     }
 
     /// Removes a queue's ready messages.
@@ -29,7 +29,7 @@ extension Mutation {
             perform: { context throws(EndpointError) in
                 let count = try await context.endpoint.purgeQueue(vhost: id.vhost, name: id.name)
                 return count.map(MutationResult.removed) ?? .accepted
-            })
+            }, evidence: .emptyQueue(id))
     }
 
     /// Deletes a queue with its messages; with a condition only if it is empty or unused.
@@ -40,7 +40,9 @@ extension Mutation {
             logged: ["if_empty": .bool(ifEmpty), "if_unused": .bool(ifUnused)],
             readBlastRadius: { endpoint throws(EndpointError) in
                 let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
-                return .deleting(queue, bindings: try await endpoint.bindings(.toQueue(id)))
+                // The list on the screen may lack this field.
+                if let reason = queue.protection { throw .notBegun("the deletion", reason: reason) }
+                return .deleting(queue, effects: try await .read(.deleteQueues([id]), at: endpoint))
             },
             options: [
                 Option(label: "only if it is empty", isOn: ifEmpty) {
@@ -55,7 +57,7 @@ extension Mutation {
                     vhost: id.vhost, name: id.name, ifEmpty: ifEmpty, ifUnused: ifUnused)
                 return .accepted
             },
-            removes: .queue(id))
+            evidence: .queue(id, exists: false), removes: .queue(id))
     }
 }
 
@@ -72,21 +74,20 @@ extension BlastRadius {
         }
     }
 
-    static func deleting(_ queue: QueueInfo, bindings: [BindingInfo]) -> BlastRadius {
+    static func deleting(_ queue: QueueInfo, effects: SideEffects = SideEffects()) -> BlastRadius {
         let (ready, unacked) = (queue.messagesReady, queue.messagesUnacknowledged)
         return BlastRadius(
             lostMessages: both(ready, unacked).map { $0.addingReportingOverflow($1).partialValue &+ queue.heldBack },
             // RabbitMQ accepts `if-empty` and `if-unused` for classic queues only.
-            allowsOptions: queue.type == nil || queue.type == "classic", undo: .declaring(queue, bindings: bindings)
+            allowsOptions: queue.type == nil || queue.type == "classic",
+            undo: .declaring(queue, bindings: effects.bindings, exchanges: effects.exchanges), effects: effects
         ) { age in
             var sentences = ["Deletes the queue with \(number(ready)) ready and \(number(unacked)) unacked (\(age))."]
             sentences += Self.sentences(heldBack: queue.heldBack)
             if let consumers = queue.consumers, consumers > 0 {
                 sentences.append(consumers == 1 ? "1 consumer is cancelled." : "\(consumers) consumers are cancelled.")
             }
-            if queue.durable == true {
-                sentences.append("Its bindings are deleted too. Its messages cannot be restored.")
-            }
+            if queue.durable == true { sentences.append("Its messages cannot be restored.") }
             return sentences
         }
     }
@@ -95,21 +96,28 @@ extension BlastRadius {
 }
 
 extension Undo {
-    /// Declares a deleted queue again, then its bindings.
-    static func declaring(_ queue: QueueInfo, bindings: [BindingInfo]) -> Undo {
+    /// Declares a deleted queue again, then the exchanges and bindings that went with it.
+    static func declaring(_ queue: QueueInfo, bindings: [BindingInfo], exchanges: [ExchangeInfo] = []) -> Undo {
         // If a classic queue was declared without a type, it must be declared so again: otherwise the broker refuses
         // the declarations of its clients (406).
         let settings = QueueSettings(
             durable: queue.durable ?? true, autoDelete: queue.autoDelete ?? false,
             type: queue.type == "classic" ? nil : queue.type, arguments: queue.arguments)
-        let binds = bindings.filter { !$0.source.isEmpty }.map(Mutation.bind)
+        let declarations = exchanges.map {
+            Mutation.declareExchange(
+                $0.id,
+                ExchangeSettings(
+                    type: $0.type ?? "direct", durable: $0.durable ?? true, autoDelete: true,
+                    internal: $0.internal ?? false, arguments: $0.arguments))
+        }
+        let others = exchanges.isEmpty ? "" : ", \(Figures.counted(exchanges.count, "auto-delete exchange"))"
         return Undo(
             target: queue.id, hint: "declares it again",
             question: "Declare \(TextWidth.cutMiddle(queue.name, 40)) again?", button: "Declare",
             sentences: [
-                "With the same settings and \(binds.count == 1 ? "1 binding" : "\(binds.count) bindings").",
+                "With the same settings\(others) and \(Figures.counted(bindings.count, "binding")).",
                 "Its messages are gone, and its consumers must subscribe again.",
-            ], steps: [.declareQueue(queue.id, settings)] + binds,
+            ], steps: [.declareQueue(queue.id, settings)] + declarations + bindings.map(Mutation.bind),
             refusal: queue.exclusive == true
                 ? "\(queue.name) was exclusive: only its client can declare it again" : nil)
     }

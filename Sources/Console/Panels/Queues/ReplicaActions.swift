@@ -8,7 +8,8 @@ extension Action {
         name: "add-replica", defaultKeys: ["+"], label: "add member",
         description: "add a member of the queue on a node",
         group: .change, isDangerous: true, needsSelection: true,
-        needs: [.memberChanges, .quorumQueue, .tag(.administrator), .nodeWithoutMember], naming: .target,
+        needs: [.memberChanges, .quorumQueue, .tag(.administrator), QueueCheck.hasMajority.need, .nodeWithoutMember],
+        naming: .target,
         run: { state in
             state.act(on: state.knownQueue) { state, queue in
                 let members = queue.members ?? []
@@ -40,7 +41,8 @@ extension Action {
         name: "transfer-leader", defaultKeys: ["L"], label: "move leader",
         description: "move the queue's leader to another member",
         group: .change, isDangerous: true, needsSelection: true,
-        needs: [.leaderMoves, .quorumQueue, .tag(.administrator), .severalMembers], naming: .target,
+        needs: [.leaderMoves, .quorumQueue, .tag(.administrator), .severalMembers, QueueCheck.hasMajority.need],
+        naming: .target,
         run: { state in
             state.act(on: state.knownQueue) { state, queue in
                 let nodes = (queue.members ?? []).filter { $0 != queue.leader }
@@ -101,7 +103,7 @@ extension Mutation {
                 try await context.endpoint(as: (any ReplicaInspecting).self)
                     .addReplica(vhost: id.vhost, queue: id.name, node: node)
                 return .accepted
-            })
+            }, evidence: .member(of: id, node: node, exists: true))
     }
 
     /// Removes the member on a node.
@@ -121,7 +123,7 @@ extension Mutation {
                 try await context.endpoint(as: (any ReplicaInspecting).self)
                     .removeReplica(vhost: id.vhost, queue: id.name, node: node)
                 return .accepted
-            })
+            }, evidence: .member(of: id, node: node, exists: false))
     }
 
     /// Moves a quorum queue's leader to the member on a node.

@@ -97,6 +97,7 @@ extension Mutation {
                 try await change.send(to: context.endpoint.configuring)
                 return .accepted
             },
+            evidence: change.isNew ? .user(change.name) : nil,
             didEnd: { state, result in
                 guard change.isNew, case .success = result else { return }
                 let key = state.keyName(of: .userPermissions)
@@ -108,12 +109,12 @@ extension Mutation {
     static func deleteUser(_ name: String, isLogin: Bool) -> Mutation {
         var mutation = clear("user", Setting.ID(.user, name: name)) { endpoint throws(EndpointError) in
             let vhosts = try await ListedUser.read(endpoint, user: name).permissions.map(\.vhost)
-            let page = try await endpoint.connections(ListRequest(vhost: nil))
-            let open = Figures.counted(page.items.count { $0.user === name }, "open connection")
-            let scope = page.isWhole ? "" : "of \(Figures.exact(page.items.count)) read; "
-            return BlastRadius(needsTypedName: isLogin) { age in
+            let connections = try await endpoint.everyConnection(vhost: nil).filter { $0.user === name }
+            let open = Figures.counted(connections.count, "open connection")
+            let effects = try await SideEffects.read(.close(connections), at: endpoint)
+            return BlastRadius(needsTypedName: isLogin, effects: effects) { age in
                 (isLogin ? ["This console is logged in as this user, and stops working at once."] : []) + [
-                    "It has \(open) (\(scope)\(age)).",
+                    "It has \(open)\(connections.isEmpty ? "" : ", which the broker closes") (\(age)).",
                     vhosts.isEmpty
                         ? "It has no permissions." : "Its permissions in \(Figures.some(vhosts)) are deleted.",
                     "This cannot be undone.",

@@ -20,9 +20,22 @@ extension Action {
     static let deleteVhost = Action(
         name: "delete-vhost", defaultKeys: [.control("d")], label: "delete",
         description: "delete the virtual host with its queues and messages",
-        group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator)], footerRank: 4,
+        group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator), .notProtected],
+        footerRank: 4,
         naming: .target,
         run: { state in state.act(on: state.targetVhost) { $0.confirm(.deleteVhost($1.info.name)) } })
+}
+
+extension Need {
+    fileprivate static let notProtected = Need { $0.targetVhost?.info.protection }
+}
+
+extension VhostInfo {
+    /// Why the broker would refuse to delete it; nil if it would not.
+    fileprivate var protection: String? {
+        isProtected == true
+            ? "the vhost is protected from deletion; rabbitmqctl disable_vhost_deletion_protection ends that" : nil
+    }
 }
 
 extension ConsoleState {
@@ -49,7 +62,7 @@ extension Mutation {
                 if let metadata { try await endpoint.set([.vhost(metadata)]) }
                 try await limits.send(to: endpoint, as: Setting.vhostLimit)
                 return .accepted
-            }, creates: .vhost(name))
+            }, evidence: isNew ? .vhost(name) : nil, creates: .vhost(name))
     }
 
     /// Deletes a vhost, after its name was typed.
@@ -62,7 +75,7 @@ extension Mutation {
                 try await context.endpoint.deleteVhost(name: name)
                 return .accepted
             },
-            removes: .vhost(name))
+            evidence: .targetIsGone, removes: .vhost(name))
     }
 }
 
@@ -74,9 +87,12 @@ extension BlastRadius {
         guard let vhost = try await ListedVhost.read(endpoint).first(where: { $0.info.name === name }) else {
             throw .notFound("vhost '\(name)'")
         }
+        if let reason = vhost.info.protection { throw .notBegun("the deletion", reason: reason) }
         let definitions = try await endpoint.configuring.definitions(vhost: name)
         let connections = try await endpoint.connections(ListRequest(vhost: name)).filteredCount
-        let queues = definitions.queues?.count ?? 0
+        // Definitions lack exclusive queues.
+        let queues =
+            vhost.info.isClosed ? definitions.queues?.count ?? 0 : try await endpoint.everyQueue(vhost: name).count
         let exchanges = (definitions.exchanges ?? []).count { !$0.isReserved }
         let settings = (definitions.policies?.count ?? 0) + (definitions.parameters?.count ?? 0)
         let users = (vhost.permissions ?? []).map(\.user)

@@ -1,0 +1,35 @@
+import Management
+import Monitor
+
+/// Without a majority RabbitMQ reports a change as failed, and carries it out when the nodes return. So the console
+/// does not send it.
+extension ConsoleState {
+    /// The changes that repair or watch a cluster.
+    private static let repairs: Set<Action> = [.faultMenu, .restartNode, .probe]
+    /// The changes that do not write to RabbitMQ's metadata store. Every other change does.
+    private static let withoutMetadata: Set<Action> = [
+        .purgeQueue, .getMessages, .move, .publish, .closeConnection, .restartShovel, .restartLink, .transferLeader,
+        .rebalance,
+    ]
+
+    /// Why the cluster cannot change its definitions; nil if it can, or if the nodes are not known.
+    var missingMajority: String? {
+        let monitor = past.present ?? monitor
+        // Before 4.3 a RabbitMQ may keep its definitions in Mnesia, which needs no majority.
+        guard let broker = monitor.capabilities,
+            broker.product == .warren || broker.product == .rabbitMQ && broker.isAtLeast(4, 3)
+        else { return nil }
+        let nodes = monitor.clusterNodes
+        let serving = nodes.count(where: \.isServing)
+        guard nodes.count > 1, serving <= nodes.count / 2 else { return nil }
+        return "the cluster has no majority: \(serving) of \(nodes.count) nodes serve, \(nodes.count / 2 + 1) must"
+    }
+
+    /// Why an action must wait for the majority of the cluster; nil if it need not.
+    func majorityRefusal(of action: Action) -> String? {
+        guard action.isDangerous, !Self.repairs.contains(action) else { return nil }
+        // A node of Warren serves no request at all in a minority.
+        if Self.withoutMetadata.contains(action), monitor.capabilities?.product != .warren { return nil }
+        return missingMajority
+    }
+}
