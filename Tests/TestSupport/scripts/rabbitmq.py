@@ -164,6 +164,9 @@ class Node:
     def environment(self, home, epmd, peers):
         with open(self.inside("plugins"), "w") as file:
             file.write(f"[{','.join(self.plugins)}].\n")
+        advanced = [line for line in self.config if line.startswith("{")]
+        with open(self.inside("advanced.config"), "w") as file:
+            file.write(f"[{{rabbit, [{', '.join(advanced)}]}}].\n")
         with open(self.inside("rabbitmq.conf"), "w") as file:
             file.write(
                 f"listeners.tcp.local = 127.0.0.1:{self.amqp_port}\n"
@@ -171,7 +174,7 @@ class Node:
                 "disk_free_limit.absolute = 1MB\n"
                 # On a busy machine a client needs more than the default 10 s to log in.
                 "handshake_timeout = 120000\n")
-            file.writelines(f"{line}\n" for line in self.config)
+            file.writelines(f"{line}\n" for line in self.config if line not in advanced)
             if "rabbitmq_stream" in self.plugins:
                 file.write(f"stream.listeners.tcp.local = 127.0.0.1:{self.stream_port}\n")
             if "rabbitmq_prometheus" in self.plugins:
@@ -341,7 +344,7 @@ def main():
     parser.add_argument("--release", choices=rabbitmq_release.RELEASES, default="3.10")
     parser.add_argument("--nodes", type=int, default=1)
     parser.add_argument("--plugins", default="", help="beside rabbitmq_management")
-    parser.add_argument("--config", action="append", default=[], help="a further line of rabbitmq.conf")
+    parser.add_argument("--config", action="append", default=[], help="a further line of rabbitmq.conf, or {key, value}")
     parser.add_argument("--amqp-port", type=int, default=0)
     parser.add_argument("--http-port", type=int, default=0)
     parser.add_argument("--data")
