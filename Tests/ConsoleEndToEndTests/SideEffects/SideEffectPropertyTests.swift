@@ -139,14 +139,15 @@ private struct TopologyRun {
     // MARK: Making a change
 
     /// Reads what the dialog lists, makes the change, and expects the listed side effects. Returns nil if the change is
-    /// refused, which it may be only for an exclusive queue or a name without a URL, or if `mayFail`.
+    /// refused, which it may be only for a name without a URL, or if `mayFail`.
     @discardableResult
     private mutating func change(
         _ mutation: Mutation, on names: [String] = [], mayFail: Bool = false
     ) async throws -> (result: MutationResult, radius: BlastRadius)? {
         history.append("\(mutation.words.verb) \(mutation.words.noun) \(mutation.words.title) \(mutation.logged)")
-        let isRefusable =
-            mayFail || names.contains { [".", ".."].contains($0) || expected.queues[$0]?.isExclusive == true }
+        // The keys for an exclusive queue are grey.
+        if names.contains(where: { expected.queues[$0]?.isExclusive == true }) { return nil }
+        let isRefusable = mayFail || names.contains { [".", ".."].contains($0) }
         do throws(EndpointError) {
             let radius = try await mutation.readAnew(endpoint).get()
             history += radius.effects.sentences

@@ -28,8 +28,8 @@ struct TopologyExcerpt: Sendable {
     private var measured: [QueueID: QueueInfo?] = [:]
     /// The vhosts of which every queue is in `measured`.
     private var measuredVhosts: Set<String> = []
-    private var queuesByVhost: [String: [String: QueueInfo]] = [:]
-    private var exchangesByVhost: [String: [String: ExchangeInfo]] = [:]
+    private var queuesByVhost: [String: [ObjectID: QueueInfo]] = [:]
+    private var exchangesByVhost: [String: [ObjectID: ExchangeInfo]] = [:]
     private var bindingsByScope: [BindingScope: [BindingInfo]] = [:]
     /// The vhosts of which every binding is in `bindingsByScope`.
     private var boundVhosts: Set<String> = []
@@ -42,7 +42,7 @@ struct TopologyExcerpt: Sendable {
     /// Every queue of a vhost, by name and without statistics.
     func queues(in vhost: String) throws(Part) -> [QueueInfo] {
         guard let queues = queuesByVhost[vhost] else { throw .queues(vhost) }
-        return queues.values.sorted { $0.name < $1.name }
+        return queues.values.sorted { $0.id < $1.id }
     }
 
     /// A queue with its arguments and the settings of its policies; nil if it does not exist.
@@ -52,10 +52,10 @@ struct TopologyExcerpt: Sendable {
             throw .settings(id)
         }
         // RabbitMQ 3.10 reports the settings of a policy only with the statistics.
-        if let queue = queues[id.name], queue.policy != nil, queue.effectivePolicyDefinition == nil {
+        if let queue = queues[id], queue.policy != nil, queue.effectivePolicyDefinition == nil {
             return try figures(of: id)
         }
-        return queues[id.name]
+        return queues[id]
     }
 
     /// A queue with its statistics; nil if it does not exist.
@@ -76,12 +76,12 @@ struct TopologyExcerpt: Sendable {
     /// Every exchange of a vhost, by name.
     func exchanges(in vhost: String) throws(Part) -> [ExchangeInfo] {
         guard let exchanges = exchangesByVhost[vhost] else { throw .exchanges(vhost) }
-        return exchanges.values.sorted { $0.name < $1.name }
+        return exchanges.values.sorted { $0.id < $1.id }
     }
 
     func exchange(_ id: ObjectID) throws(Part) -> ExchangeInfo? {
         guard let exchanges = exchangesByVhost[id.vhost] else { throw .exchanges(id.vhost) }
-        return exchanges[id.name]
+        return exchanges[id]
     }
 
     /// The bindings at one end, without those of the default exchange.
@@ -128,10 +128,10 @@ struct TopologyExcerpt: Sendable {
             bindingsByScope.merge(Dictionary(grouping: all, by: \.destinationScope)) { $1 }
             boundVhosts.insert(scope.end.vhost)
         case .queues(let vhost):
-            queuesByVhost[vhost] = Dictionary(try await endpoint.everyQueue(vhost: vhost).map { ($0.name, $0) }) { $1 }
+            queuesByVhost[vhost] = Dictionary(try await endpoint.everyQueue(vhost: vhost).map { ($0.id, $0) }) { $1 }
         case .exchanges(let vhost):
             let exchanges = try await endpoint.everyExchange(vhost: vhost)
-            exchangesByVhost[vhost] = Dictionary(exchanges.map { ($0.name, $0) }) { $1 }
+            exchangesByVhost[vhost] = Dictionary(exchanges.map { ($0.id, $0) }) { $1 }
         case .consumers(let vhost):
             do throws(EndpointError) {
                 consumersByVhost[vhost] = try await endpoint.consumers(vhost: vhost)
