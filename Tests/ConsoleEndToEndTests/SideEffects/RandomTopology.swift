@@ -144,15 +144,16 @@ struct RandomTopology: Sendable {
 
     /// The consumers get their messages first: the ready ones might not leave room for them.
     private func fill(through channel: ClientChannel, consumers: [String: ClientChannel]) async throws {
+        // Before the calls below, whose answers show that each loop has set its callback.
+        let deliveries = Deliveries()
+        for consumer in consumers.values {
+            consumer.onLoop { $0.onDelivery = { _ in deliveries.count.withLock { $0 += 1 } } }
+        }
         for queue in queues {
             for (client, prefetch) in queue.consumers {
                 try await consumers[client]?.call(BasicQos(prefetchCount: UInt16(prefetch)))
                 try await consumers[client]?.call(BasicConsume(queue: queue.name))
             }
-        }
-        let deliveries = Deliveries()
-        for consumer in consumers.values {
-            consumer.onLoop { $0.onDelivery = { _ in deliveries.count.withLock { $0 += 1 } } }
         }
         func publish(_ count: Int, to queue: Queue) {
             let template = PublishTemplate(exchange: "", routingKey: queue.name, mandatory: false)

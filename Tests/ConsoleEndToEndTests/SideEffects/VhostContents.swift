@@ -48,7 +48,9 @@ struct VhostContents: Equatable, Sendable {
             try await endpoint.everyExchange(vhost: vhost).map(\.name).filter { !$0.isEmpty && !$0.hasPrefix("amq.") })
         bindings = Set(try await endpoint.bindings(.all(vhost: vhost)).filter { !$0.source.isEmpty }.map(\.withoutKey))
         policies = Set(try await endpoint.allPolicies(vhost: vhost))
-        let consumers = try await endpoint.consumers(vhost: vhost)
+        // RabbitMQ may go on listing the consumers of a deleted queue.
+        let consumed = Set(queues.filter { $0.value.consumers != 0 }.keys)
+        let consumers = try await endpoint.consumers(vhost: vhost).filter { consumed.contains($0.queue?.name ?? "") }
         clients = [:]
         for connection in try await endpoint.everyConnection(vhost: vhost) {
             let own = consumers.filter { $0.channelDetails?.connectionName == connection.name }
