@@ -228,8 +228,9 @@ private struct TopologyRun {
             }
         }
         let refusing = try await endpoint.everyQueue(vhost: topology.vhost, withStatistics: true).filter {
-            let rules = OverflowRules($0)
-            return reached.contains($0.name) && rules.refuses && $0.messagesReady ?? 0 >= rules.maxLength ?? .max
+            let rules = QueueRules($0)
+            return reached.contains($0.name) && rules.refusesWhenFull
+                && $0.messagesReady ?? 0 >= rules.maxLength ?? .max
         }
         // A message that only some of its queues take has no result that a broker could report.
         guard refusing.isEmpty || reached.count == 1 else { return }

@@ -28,7 +28,7 @@ struct SideEffectFinder {
     private var removedBindings: Set<BindingInfo> = []
     /// The ready messages and the rules of the queues in which the change alters them.
     private var ready: [QueueID: Int] = [:]
-    private var newRules: [QueueID: OverflowRules] = [:]
+    private var newRules: [QueueID: QueueRules] = [:]
     private var batches: [Batch] = []
 
     private init(_ topology: TopologyExcerpt, _ product: EndpointCapabilities.Product) {
@@ -157,7 +157,7 @@ struct SideEffectFinder {
 
     /// Ends some consumers of a queue.
     private mutating func cancel(_ own: [ConsumerInfo], of listed: Int, on queue: QueueInfo) throws(Part) {
-        let expires = queue.smallest("expires", with: queue.effectivePolicyDefinition ?? [:])
+        let expires = QueueRules(queue).expires
         guard queue.autoDelete == true || expires != nil, let figures = try topology.figures(of: queue.id),
             // RabbitMQ lists a consumer for a while after its end.
             own.count >= min(listed, figures.consumers ?? .max)
@@ -171,7 +171,8 @@ struct SideEffectFinder {
 
     /// Unacknowledged messages do not count toward a length limit until they are back.
     private mutating func requeue(heldBy consumers: [ConsumerInfo], in id: QueueID) throws(Part) {
-        guard let rules = try rules(of: id), rules.hasLimit, !rules.refuses, let queue = try topology.figures(of: id)
+        guard let rules = try rules(of: id), rules.limitsLength, !rules.refusesWhenFull,
+            let queue = try topology.figures(of: id)
         else { return }
         // Before its deletion a queue gets its messages back, and dead-letters what is too much. Only RabbitMQ deletes
         // an auto-delete queue before that.
@@ -193,7 +194,7 @@ struct SideEffectFinder {
             PolicyBook(policies), PolicyBook(policies.filter { $0.ref != ref } + [policy].compactMap { $0 })
         )
         for unreadable in after.unreadable { warn(.unknownPattern, of: unreadable.name) }
-        var limited: [(QueueID, OverflowRules)] = []
+        var limited: [(QueueID, QueueRules)] = []
         for queue in try topology.queues(in: ref.id.vhost) {
             let (old, new) = (before.choice(for: queue), after.choice(for: queue))
             guard old.definition != new.definition else { continue }
@@ -202,24 +203,26 @@ struct SideEffectFinder {
             {
                 warn(.policyReplaced(replaced), of: queue.name)
             }
-            warnOfExpiry(in: queue, from: old.definition, to: new.definition)
-            let (oldRules, rules) = (
-                OverflowRules(queue, policy: old.definition), OverflowRules(queue, policy: new.definition)
-            )
+            let oldRules = QueueRules(type: queue.type, arguments: queue.arguments, policy: old.definition)
+            let rules = QueueRules(type: queue.type, arguments: queue.arguments, policy: new.definition)
+            warnOfExpiry(in: queue, from: oldRules, to: rules)
             newRules[queue.id] = rules
             // RabbitMQ gives a classic queue its new limit before its new overflow mode: findings/policy-drops-before-it-refuses.sh.
-            let dropsFirst = product == .rabbitMQ && queue.type != "quorum" && !oldRules.refuses
-            if rules.hasLimit, rules != oldRules, !rules.refuses || dropsFirst { limited.append((queue.id, rules)) }
+            let dropsFirst = product == .rabbitMQ && queue.type != "quorum" && !oldRules.refusesWhenFull
+            let isSame =
+                (rules.maxLength, rules.maxBytes, rules.dropsHead) == (
+                    oldRules.maxLength, oldRules.maxBytes, oldRules.dropsHead
+                )
+            if rules.limitsLength, !isSame, !rules.refusesWhenFull || dropsFirst { limited.append((queue.id, rules)) }
         }
         for (id, rules) in limited {
             if let queue = try topology.figures(of: id) { try add(0, to: queue, rules, isExact: true) }
         }
     }
 
-    private mutating func warnOfExpiry(in queue: QueueInfo, from old: [String: JSONValue], to new: [String: JSONValue])
-    {
+    private mutating func warnOfExpiry(in queue: QueueInfo, from old: QueueRules, to new: QueueRules) {
         func shortened(_ key: String) -> Int? {
-            queue.smallest(key, with: new).flatMap { $0 < queue.smallest(key, with: old) ?? .max ? $0 : nil }
+            new[key]?.integerValue.flatMap { $0 < old[key]?.integerValue ?? .max ? $0 : nil }
         }
         if let ttl = shortened("message-ttl") { warn(.messagesExpire(milliseconds: ttl), of: queue.name) }
         if let time = shortened("expires") { warn(.queueExpires(milliseconds: time), of: queue.name) }
@@ -229,14 +232,14 @@ struct SideEffectFinder {
 
     // MARK: Messages
 
-    private func rules(of id: QueueID) throws(Part) -> OverflowRules? {
+    private func rules(of id: QueueID) throws(Part) -> QueueRules? {
         if let rules = newRules[id] { return rules }
-        return try topology.settings(of: id).map { OverflowRules($0) }
+        return try topology.settings(of: id).map { QueueRules($0) }
     }
 
     /// Adds ready messages to a queue that drops its oldest ones, and sends those on as dead letters.
     private mutating func add(
-        _ count: Int, to queue: QueueInfo, _ rules: OverflowRules, isExact: Bool, after origins: Set<QueueID> = []
+        _ count: Int, to queue: QueueInfo, _ rules: QueueRules, isExact: Bool, after origins: Set<QueueID> = []
     ) throws(Part) {
         guard let before = ready[queue.id] ?? queue.messagesReady else { return warn(.unknownCount, of: queue.name) }
         let total = [before, count].saturatedSum
@@ -270,8 +273,8 @@ struct SideEffectFinder {
 
     private mutating func deliver(_ batch: Batch, to id: QueueID, isExact: Bool) throws(Part) {
         var refused = 0
-        if let rules = try rules(of: id), rules.hasLimit, let queue = try topology.figures(of: id) {
-            if rules.refuses {
+        if let rules = try rules(of: id), rules.limitsLength, let queue = try topology.figures(of: id) {
+            if rules.refusesWhenFull {
                 let total = [ready[id] ?? queue.messagesReady ?? 0, batch.count].saturatedSum
                 refused = min(batch.count, rules.excess(of: total, in: queue))
                 ready[id] = total - refused
@@ -320,4 +323,16 @@ struct SideEffectFinder {
 extension ConsumerInfo {
     /// RabbitMQ lists a consumer before it knows its channel.
     fileprivate var hasUnknownConnection: Bool { channelDetails?.connectionName == nil }
+}
+
+extension QueueRules {
+    /// How many of some ready messages are above the limits. For the limit in bytes it is an estimate, by the mean size
+    /// of the messages in `queue`.
+    fileprivate func excess(of ready: Int, in queue: QueueInfo) -> Int {
+        var room = maxLength ?? .max
+        if let maxBytes, let (bytes, count) = both(queue.messageBytesReady, queue.messagesReady), count > 0, bytes > 0 {
+            room = min(room, maxBytes / max(1, bytes / count))
+        }
+        return max(0, max(0, ready) - room)
+    }
 }
