@@ -1,4 +1,5 @@
 internal import AMQP
+internal import DequeModule
 internal import HeapModule
 
 /// A node as a member of a cluster.
@@ -69,6 +70,11 @@ extension Node {
         requests.removeAll { pending in
             guard case .control(let number) = pending.origin else { return false }
             answerControl(number, .failed(.lostMajority(configuration.name)))
+            return true
+        }
+        proposals.removeAll { proposal in
+            guard case .control(let number) = proposal.origin else { return false }
+            answerControl(number, .failed(.notServing(configuration.name)))
             return true
         }
         if !isTicking { wake?() }

@@ -12,15 +12,27 @@ struct DefinitionsImport {
         var exchanges = NameTable<ExchangeKind>()
         /// Whether each queue is exclusive.
         var queues = NameTable<Bool>()
+        /// The queues from before the import, which may have messages.
+        var present: [QueueInfo] = []
         /// The limit of queues and the default type that hold while the queues are declared.
         var queueLimit: Int?
         var isQuorumByDefault = false
     }
 
+    /// When a policy is set, in the order of the cases.
+    private enum Turn {
+        /// Before the declarations: it can cost no message, and new queues need it from their first moment.
+        case early
+        /// After the bindings, because it may send messages along them.
+        case late
+        /// After the other policies, because it gives up queues that those may take over.
+        case last
+    }
+
     /// Users, vhosts, permissions and parameters.
     private var first: [TopologyChange] = []
-    /// Policies and operator policies, and whether each must wait for the declarations and bindings.
-    private var policies: [(change: TopologyChange, policy: Policy, isLate: Bool)] = []
+    /// Policies and operator policies.
+    private var policies: [(change: TopologyChange, policy: Policy, turn: Turn)] = []
     /// The exchanges and queues that are not there yet.
     private var declarations: [Step] = []
     private var bindings: [Step] = []
@@ -41,7 +53,10 @@ struct DefinitionsImport {
             vhosts[exchange.vhost, default: Contents()].exchanges[exchange.name] =
                 exchange.type.flatMap(ExchangeKind.init)
         }
-        for queue in queues { vhosts[queue.vhost]?.queues[queue.name] = queue.exclusive == true }
+        for queue in queues {
+            vhosts[queue.vhost]?.queues[queue.name] = queue.exclusive == true
+            vhosts[queue.vhost]?.present.append(queue)
+        }
         let present = settings.list([.vhost, .vhostLimit], vhost: target)
         for vhost in present.vhosts {
             vhosts[vhost.name]?.isQuorumByDefault = vhost.defaultQueueType == QuorumSettings.type
@@ -62,8 +77,8 @@ struct DefinitionsImport {
         }
     }
 
-    /// The steps in an order that loses no message if the import is cut short. A policy comes after the exchanges that it
-    /// may send messages to, and after the policies that override it. Operator policies only lower limits, so they follow.
+    /// The steps in the order that risks least if the import is cut short. A policy comes after the exchanges that it may
+    /// send messages to, and after the policies that override it. Operator policies only lower limits, so they follow.
     var stages: [[Step]] {
         let sorted = policies.sorted { one, other in
             switch (one.change, other.change) {
@@ -72,10 +87,11 @@ struct DefinitionsImport {
             default: one.policy.precedes(other.policy)
             }
         }
-        // Each policy is a stage of its own: a cluster may apply the changes of one slice in any order.
-        func stages(areLate: Bool) -> [[Step]] { sorted.filter { $0.isLate == areLate }.map { [.change($0.change)] } }
-        let early: [[Step]] = [first.map(Step.change)] + stages(areLate: false)
-        return early + [declarations, bindings] + stages(areLate: true) + [last.map(Step.change)]
+        // Each policy is a stage of its own: after an election a cluster may apply the changes of one slice in any order.
+        func stages(_ turn: Turn) -> [[Step]] { sorted.filter { $0.turn == turn }.map { [.change($0.change)] } }
+        let before: [[Step]] = [first.map(Step.change)] + stages(.early)
+        let after: [[Step]] = stages(.late) + stages(.last) + [last.map(Step.change)]
+        return before + [declarations, bindings] + after
     }
 
     /// Whether an exchange of this name belongs to the broker.
@@ -150,12 +166,21 @@ struct DefinitionsImport {
         add(.setPolicy(virtualHost: info.vhost, checked), of: checked, in: info.vhost)
     }
 
-    /// A policy decides where new queues and their mirrors go, so it comes before them unless that could cost messages.
     private mutating func add(_ change: TopologyChange, of policy: Policy, in vhost: String) {
-        let onlyPlaces = policy.definition.pairs.allSatisfy {
-            $0.name.hasPrefix("ha-") || $0.name.hasSuffix("-locator")
+        let present = vhosts[vhost]?.present ?? []
+        let pattern = try? PolicyPattern(policy.pattern)
+        var turn = Turn.early
+        if present.contains(where: { pattern?.matches($0.name) == true }) {
+            let onlyPlaces = policy.definition.pairs.allSatisfy {
+                $0.name.hasPrefix("ha-") || $0.name.hasSuffix("-locator")
+            }
+            if !onlyPlaces { turn = .late }
+        } else if present.contains(where: { $0.policy === policy.name || $0.operatorPolicy === policy.name }) {
+            turn = .last
+        } else if policy.definition[ExchangeArguments.alternate] != nil {
+            turn = .late
         }
-        policies.append((change, policy, isLate: !onlyPlaces && vhosts[vhost]?.queues.count != 0))
+        policies.append((change, policy, turn))
     }
 
     private mutating func add(exchange: BrokerDefinitions.Declaration) throws(EndpointError) {

@@ -164,6 +164,8 @@ struct PolicyChoice {
     /// The last result, and the version of the policies that it is valid for.
     private var found: (version: UInt64, policy: Policy?)?
 
+    func isCurrent(in policies: Policies) -> Bool { found?.version == policies.version }
+
     /// The policy that counts now.
     mutating func current(in policies: Policies, for name: String, _ subject: PolicySubject) -> Policy? {
         if let found, found.version == policies.version { return found.policy }

@@ -39,7 +39,9 @@ final class PolicyRollout {
         var budget = node.slice(Limits.policyStepsPerSlice)
         while budget > 0, let slot = queues.popFirst() {
             guard let queue = slot, !queue.isDeleted else { continue }
-            budget -= Limits.policyStepsPerQueue + queue.virtualHost.policies.cost(of: queue.name)
+            budget -= Limits.policyStepsPerQueue
+            let host = queue.virtualHost
+            if !queue.policyChoice.isCurrent(in: host.policies) { budget -= host.policies.cost(of: queue.name) }
             queue.applyPolicy()
         }
         guard queues.isEmpty else {
@@ -69,7 +71,8 @@ final class PolicyRollout {
 extension Node {
     /// Whether the queues have the limits and dead-letter targets that they are meant to have. They do not while a policy
     /// is rolled out, in the middle of an import, and while this node may have missed changes. Until they do, no message
-    /// expires, overflows or is dead-lettered, and no unused queue is deleted.
+    /// expires, overflows or is dead-lettered, and no unused queue is deleted. Only a commit cannot wait: it rejects
+    /// messages under the policy of the moment.
     var areLimitsFinal: Bool {
         #if PLANTED_FAULTS
             if plantedFault == .actOnEarlierPolicies { return true }

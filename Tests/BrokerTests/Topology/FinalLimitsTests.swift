@@ -161,6 +161,25 @@ struct FinalLimitsTests {
         #expect(counts(client, disk) == (stages < 4 ? [3, 0] : [1, 2]))
     }
 
+    @Test("during an import an expired message holds up no consumer, and neither it nor a rejected one is dropped")
+    func deliveriesGoOn() throws {
+        let disk = CrashingDisk()
+        let client = try start(disk, type: "classic", expiration: "1000")
+        let id = ImportID(node: 1, request: 1)
+        client.node.change(.importing(id, isOver: false)) { _ in }
+        client.publish(1, as: "live")
+        client.settle(disk)
+        client.tick(at: client.node.now.advanced(milliseconds: 2000).nanoseconds)
+        client.forgetFrames()
+        client.send(BasicConsume(queue: "m", consumerTag: "c"), 1)
+        client.settle(disk)
+        #expect(client.bodies == ["live0"])
+        client.send(BasicReject(deliveryTag: 1, requeue: false), 1)
+        client.node.change(policy(Self.toDead)) { _ in }
+        client.node.change(.importing(id, isOver: true)) { _ in }
+        #expect(counts(client, disk) == [0, 4])
+    }
+
     @Test("a queue drops nothing until an import is over, or has not been heard of for long", arguments: [true, false])
     func duringImport(isEnded: Bool) throws {
         for type in ["classic", "quorum"] {

@@ -4,6 +4,8 @@ internal import Journal
 struct DeadLetterWait {
     /// When to try again.
     var retry: Instant?
+    /// The sequences of the expired messages among `ClassicQueue.rejected`.
+    var expired: Set<UInt64> = []
     /// Whether rejected messages are being read back.
     var isFetching = false
     /// Whether `resumeDeadLettering` will be called once a chunk has been read.
@@ -106,7 +108,8 @@ extension ClassicQueue {
             guard !entry.isCold else { return fetchRejected() }
             guard isWhole(entry) else { return }
             _ = rejected.popFirst()
-            node.deadLetter(entry, of: queue, .rejected)
+            node.deadLetter(
+                entry, of: queue, deadLettering.expired.remove(entry.sequence) == nil ? .rejected : .expired)
         }
     }
 
@@ -140,6 +143,7 @@ extension ClassicQueue {
 
     /// Drops the waiting rejected messages: the queue is deleted, or another node leads it now.
     func dropRejected() {
+        deadLettering.expired = []
         while let entry = rejected.popFirst() { node.drop(entry, of: queue) }
     }
 }

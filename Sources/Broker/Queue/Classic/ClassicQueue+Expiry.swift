@@ -13,6 +13,12 @@ extension ClassicQueue {
                 return isForConsumer
             }
             budget -= 1
+            // An import may take long, and the messages behind this one must not expire for lack of deliveries.
+            if rotation.activeCount > 0, !node.areLimitsFinal, let entry = removeFirst() {
+                deadLettering.expired.insert(entry.sequence)
+                deadLetterLater(entry)
+                continue
+            }
             guard canDropHead() else { return false }
             if let entry = removeFirst() { node.deadLetter(entry, of: queue, .expired) }
         }

@@ -19,7 +19,7 @@ final class ClassicQueue {
     @exclusivity(unchecked) var ready = EntryRing<QueueEntry>()
     /// Requeued messages; on a mirror and in a queue with priorities all messages. They are delivered before `ready`.
     @exclusivity(unchecked) var sorted = SortedEntries()
-    /// Rejected messages that wait to be dead-lettered.
+    /// Rejected messages that wait to be dead-lettered, and expired ones that would hold up consumers meanwhile.
     @exclusivity(unchecked) var rejected = SortedEntries()
     /// The sequence of the message that has come last.
     @exclusivity(unchecked) var lastSequence: UInt64 = 0

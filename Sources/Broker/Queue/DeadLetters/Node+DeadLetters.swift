@@ -91,7 +91,10 @@ extension Node {
 
     /// Handles a message that a client rejected without requeueing.
     func reject(_ entry: QueueEntry, of queue: Queue) {
-        guard queue.deadLetters != nil, let classic = queue.classic else { return drop(entry, of: queue) }
+        let mayGetTarget = committing == nil && !areLimitsFinal && !queue.isDeleted
+        guard queue.deadLetters != nil || mayGetTarget, let classic = queue.classic else {
+            return drop(entry, of: queue)
+        }
         // A commit cannot postpone a dead letter: both must be journaled together.
         let isInTime = committing != nil || mayDeadLetter && classic.rejected.isEmpty && classic.isCommitted(entry)
         guard isInTime, classic.isWhole(entry) else { return classic.deadLetterLater(entry) }

@@ -126,7 +126,7 @@ extension QuorumMachine {
             }
             let bodyBytes = UInt32(
                 truncatingIfNeeded: bytes.loadUnaligned(fromByteOffset: letter.offset, as: UInt64.self))
-            if letter.isDeadLetter {
+            if letter.isDeadLetter, !limits.isSuspended {
                 // Waiting consumers make room first.
                 serve(effects: &effects)
                 guard !refuses(bodyBytes: Int(bodyBytes)) else {
