@@ -73,8 +73,8 @@ extension RemoteEndpoint {
                     "/api/connections/username/\(name.percentEncoded)", "the connections of user '\(name)'",
                     tag: "monitoring")
                 connections += own
-            } catch .notFound {
-                // The user has no connection, or the broker is older than this path.
+            } catch .notFound, .notBegun {
+                // The user has no connection or a name that no URL can hold, or the broker is older than this path.
             }
         }
         return connections

@@ -37,7 +37,7 @@ extension TmuxSession {
     private func waitUntilDialogListens() async throws {
         let listening = ContinuousClock.now + Dialog.confirmDelay
         try await wait(for: "a dialog that takes keys") { screen in
-            ContinuousClock.now > listening && !screen.contains { $0.contains(/Reading the .* again/) }
+            ContinuousClock.now > listening && !screen.contains { $0.contains(/Reading (?:the .* again|what goes)/) }
         }
     }
 

@@ -108,7 +108,7 @@ public struct MovePlan: Sendable {
             } else if let exchange = exchanges[name.exact] {
                 var isRouted = false
                 for binding in exchange.bindings {
-                    let matches = Self.matches(binding.routingKey, key, type: exchange.type)
+                    let matches = binding.matches(key, on: exchange.type)
                     guard matches != false else { continue }
                     if binding.destinationType == .queue {
                         found.insert(binding.destination.exact)
@@ -121,36 +121,6 @@ public struct MovePlan: Sendable {
             }
         }
         return found
-    }
-
-    /// Whether a binding takes a message; nil if the key does not tell.
-    private static func matches(_ pattern: String, _ key: String?, type: String?) -> Bool? {
-        switch type {
-        case "fanout": true
-        case "direct": key.map { $0 === pattern }
-        case "topic": key.map { matches(topic: pattern, $0) }
-        default: nil
-        }
-    }
-
-    /// AMQP 0-9-1 §3.1.3.3: `*` takes one word, and `#` any number.
-    private static func matches(topic pattern: String, _ key: String) -> Bool {
-        func words(_ text: String) -> [ArraySlice<UInt8>] {
-            text.isEmpty ? [] : Array(text.utf8).split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
-        }
-        let key = words(key)
-        // The numbers of the key's words that the pattern can have taken so far, in ascending order.
-        var taken = [0]
-        for word in words(pattern) {
-            guard let least = taken.first else { return false }
-            if word.elementsEqual("#".utf8) {
-                taken = Array(least...key.count)
-            } else {
-                taken = taken.filter { $0 < key.count && (word.elementsEqual("*".utf8) || word == key[$0]) }
-                    .map { $0 + 1 }
-            }
-        }
-        return taken.last == key.count
     }
 }
 

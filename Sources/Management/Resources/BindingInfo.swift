@@ -42,11 +42,42 @@ public struct BindingInfo: Hashable, Sendable, Codable {
     public func matches(_ key: String?, on exchangeType: String?) -> Bool? {
         switch exchangeType {
         case "fanout": true
-        case "direct": key.map { $0.utf8.elementsEqual(routingKey.utf8) }
-        case "topic": key.flatMap { TopicOverlap.patterns(routingKey, $0) }.map { !$0.isEmpty }
+        case "direct": key.map { $0 === routingKey }
+        case "topic": key.map { Self.matches(topic: routingKey, $0) }
         default: nil
         }
     }
+
+    /// AMQP 0-9-1 §3.1.3.3: `*` takes one word, and `#` any number.
+    private static func matches(topic pattern: String, _ key: String) -> Bool {
+        func words(_ text: String) -> [ArraySlice<UInt8>] {
+            text.isEmpty ? [] : Array(text.utf8).split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+        }
+        let key = words(key)
+        // The numbers of the key's words that the pattern can have taken so far, in ascending order.
+        var taken = [0]
+        for word in words(pattern) {
+            guard let least = taken.first else { return false }
+            if word.elementsEqual("#".utf8) {
+                taken = Array(least...key.count)
+            } else {
+                taken = taken.filter { $0 < key.count && (word.elementsEqual("*".utf8) || word == key[$0]) }
+                    .map { $0 + 1 }
+            }
+        }
+        return taken.last == key.count
+    }
+
+    /// Whether all names have the same bytes; see ``ExactName``.
+    public static func == (left: BindingInfo, right: BindingInfo) -> Bool {
+        left.names == right.names && left.destinationType == right.destinationType && left.arguments == right.arguments
+            && left.propertiesKey == right.propertiesKey
+    }
+
+    /// Hashes the bytes of the names.
+    public func hash(into hasher: inout Hasher) { hasher.combine(names) }
+
+    private var names: [ExactName] { [vhost.exact, source.exact, destination.exact, routingKey.exact] }
 
     enum CodingKeys: String, CodingKey {
         case vhost, source, destination, arguments

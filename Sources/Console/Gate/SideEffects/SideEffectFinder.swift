@@ -105,13 +105,16 @@ struct SideEffectFinder {
     /// Finds the queues and exchanges that still send to a deleted exchange.
     private mutating func findOrphans() throws(Part) {
         for vhost in Set(deletedExchanges.map(\.vhost)).sorted() {
-            let deleted = Set(deletedExchanges.filter { $0.vhost == vhost }.map(\.name))
+            let deleted = deletedExchanges
+            func isDeleted(_ name: String?) -> Bool {
+                name.map { deleted.contains(ObjectID(vhost: vhost, name: $0)) } ?? false
+            }
             for listed in try topology.queues(in: vhost) where !deletedQueues.contains(listed.id) {
                 let target = try topology.settings(of: listed.id)?.deadLetterExchange
-                if target.map(deleted.contains) == true { warn(.deadLettersLost, of: listed.name) }
+                if isDeleted(target) { warn(.deadLettersLost, of: listed.name) }
             }
-            for exchange in try topology.exchanges(in: vhost) where !deleted.contains(exchange.name) {
-                if exchange.alternateExchange.map(deleted.contains) == true { warn(.alternateLost, of: exchange.name) }
+            for exchange in try topology.exchanges(in: vhost) where !isDeleted(exchange.name) {
+                if isDeleted(exchange.alternateExchange) { warn(.alternateLost, of: exchange.name) }
             }
         }
     }
@@ -253,7 +256,10 @@ struct SideEffectFinder {
             let batch = Batch(
                 exchange: ObjectID(vhost: queue.vhost, name: exchange), key: rules.deadLetterKey, count: excess,
                 isExact: overflow.isExact, origins: origins.union([queue.id]))
-            overflow.isDeadLettered = try targets(of: batch).keys.contains { $0 != queue.id }
+            let reached = try targets(of: batch).filter { $0.key != queue.id }
+            overflow.isDeadLettered = !reached.isEmpty
+            if reached.values.contains(false) { overflow.isExact = false }
+            if overflow.isDeadLettered, !reached.values.contains(true) { warn(.unknownRoute, of: queue.name) }
             batches.append(batch)
         }
         effects.overflows[queue.id] = overflow
@@ -301,11 +307,11 @@ struct SideEffectFinder {
                 continue
             }
             guard !deletedExchanges.contains(id), let exchange = try topology.exchange(id) else { continue }
-            var isRouted = false
+            var (isRouted, mayBeRouted) = (false, false)
             for binding in try topology.bindings(.fromExchange(id)) where !removedBindings.contains(binding) {
                 let matches = binding.matches(batch.key, on: exchange.type)
                 guard matches != false else { continue }
-                isRouted = true
+                (isRouted, mayBeRouted) = (isRouted || matches == true, true)
                 let (next, reaches) = (binding.destinationID, isCertain && matches == true)
                 if binding.destinationType == .queue {
                     found[next] = found[next] == true || reaches
@@ -314,7 +320,9 @@ struct SideEffectFinder {
                 }
             }
             let alternate = exchange.alternateExchange.map { ObjectID(vhost: id.vhost, name: $0) }
-            if !isRouted, let alternate, seen.insert(alternate).inserted { waiting.append((alternate, isCertain)) }
+            if !isRouted, let alternate, seen.insert(alternate).inserted {
+                waiting.append((alternate, isCertain && !mayBeRouted))
+            }
         }
         return found.filter { !deletedQueues.contains($0.key) }
     }

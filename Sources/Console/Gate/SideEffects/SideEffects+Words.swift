@@ -52,6 +52,7 @@ extension SideEffects.Warning {
         case .unknownConsumers: "May delete auto-delete queues whose consumers the broker does not name: \(names)."
         case .unknownCount: "A length limit may drop messages of queues that have no count yet: \(names)."
         case .unknownPattern: "A limit may drop messages: the console cannot match the pattern of \(names)."
+        case .unknownRoute: "Dead letters whose keys match no binding are dropped: \(names)."
         case .starved(let exchange):
             "\(names) gets no more messages from the consistent-hash exchange \(exchange), although its other binding "
                 + "stays listed. Remove that one too, then bind it again."

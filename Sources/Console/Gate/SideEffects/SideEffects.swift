@@ -26,7 +26,7 @@ struct SideEffects: Hashable, Sendable {
 
     /// A harm that shows later, or that cannot be counted. The order of the cases is the order of their sentences.
     enum Warning: Hashable, Comparable, Sendable {
-        case unknownOwner, unknownConsumers, unknownCount, unknownPattern
+        case unknownOwner, unknownConsumers, unknownCount, unknownPattern, unknownRoute
         case starved(exchange: String)
         case partition(superStream: String)
         case deadLettersLost, alternateLost

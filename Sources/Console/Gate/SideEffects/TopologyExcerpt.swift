@@ -130,7 +130,10 @@ struct TopologyExcerpt: Sendable {
         case .queues(let vhost):
             queuesByVhost[vhost] = Dictionary(try await endpoint.everyQueue(vhost: vhost).map { ($0.id, $0) }) { $1 }
         case .exchanges(let vhost):
-            let exchanges = try await endpoint.everyExchange(vhost: vhost)
+            var exchanges = try await endpoint.everyExchange(vhost: vhost)
+            if exchanges.contains(where: { $0.policy != nil }) {
+                try await addAlternates(to: &exchanges, in: vhost, at: endpoint)
+            }
             exchangesByVhost[vhost] = Dictionary(exchanges.map { ($0.id, $0) }) { $1 }
         case .consumers(let vhost):
             do throws(EndpointError) {
@@ -140,6 +143,19 @@ struct TopologyExcerpt: Sendable {
                 consumersByVhost[vhost] = .some(nil)
             }
         case .policies(let vhost): policiesByVhost[vhost] = try await endpoint.allPolicies(vhost: vhost)
+        }
+    }
+
+    /// Writes the alternate exchanges that policies name into the arguments.
+    private func addAlternates(
+        to exchanges: inout [ExchangeInfo], in vhost: String, at endpoint: any Inspecting
+    ) async throws(EndpointError) {
+        let policies: [PolicyInfo]
+        // A user may publish without the right to read policies.
+        do throws(EndpointError) { policies = try await endpoint.policies(vhost: vhost) } catch .forbidden { return }
+        for (place, exchange) in exchanges.enumerated() where exchange.alternateExchange == nil {
+            let policy = policies.first { $0.name === exchange.policy }
+            exchanges[place].arguments["alternate-exchange"] = policy?.definition["alternate-exchange"]
         }
     }
 }

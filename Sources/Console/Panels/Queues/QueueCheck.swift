@@ -27,9 +27,11 @@ struct QueueCheck: Sendable {
 
     static let notProtected = QueueCheck { queue, _ in queue.protection }
 
-    /// The queue's own figures may be older than the list of nodes, and the other way round.
+    /// The queue's own figures may be older than the list of nodes, and the other way round. A drained node has
+    /// stopped its members.
     static let hasMajority = QueueCheck { queue, state in
-        let down = (state.monitor.nodes.value ?? []).filter { $0.running == false }.map(\.name)
+        let down = (state.monitor.nodes.value ?? []).filter { $0.running == false || $0.beingDrained == true }.map(
+            \.name)
         let members = Set(queue.members ?? [])
         let isMinority = !members.isEmpty && members.subtracting(down).count <= members.count / 2
         return isMinority || queue.state == "minority" ? "the queue is unavailable: most of its members are down" : nil
