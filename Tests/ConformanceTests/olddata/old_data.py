@@ -111,7 +111,9 @@ def main():
                 archive.add(broker.data, "data")
             return
         with tarfile.open(options.file) as archive:
-            archive.extractall(broker.folder, filter="data")
+            # Debian 12's Python has no filters, and newer ones warn without one.
+            archive.extraction_filter = getattr(tarfile, "data_filter", None)
+            archive.extractall(broker.folder)
         for _ in range(2):
             assert broker.start(), "it does not start: " + open(broker.errors).read()
             check(broker)
