@@ -165,8 +165,10 @@ class Node:
         with open(self.inside("plugins"), "w") as file:
             file.write(f"[{','.join(self.plugins)}].\n")
         advanced = [line for line in self.config if line.startswith("{")]
-        with open(self.inside("advanced.config"), "w") as file:
-            file.write(f"[{{rabbit, [{', '.join(advanced)}]}}].\n")
+        # Without such lines, the file that a test has put into the data folder stays.
+        if advanced:
+            with open(self.inside("advanced.config"), "w") as file:
+                file.write(f"[{{rabbit, [{', '.join(advanced)}]}}].\n")
         with open(self.inside("rabbitmq.conf"), "w") as file:
             file.write(
                 f"listeners.tcp.local = 127.0.0.1:{self.amqp_port}\n"
