@@ -34,13 +34,19 @@ public final class TmuxSession: Sendable {
         for (name, value) in defaults.merging(environment, uniquingKeysWith: { $1 }).sorted(by: <) {
             settings += ["-e", "\(name)=\(value)"]
         }
-        _ = try await eventually("a tmux server") { () -> Bool? in
-            let tried = try Command.run(
-                ["tmux", "-u", "-N", "-S", socket, "new-session", "-d", "-s", "test"] + settings + [
-                    "-x", "\(columns)", "-y", "\(lines)", "sh", "-c", line,
-                ])
-            return tried.status == 0 ? true : nil
+        // Wait with a command that changes nothing: a `new-session` that fails halfway cannot be tried again.
+        var refusal = ""
+        do {
+            try await eventually("a tmux server") { () -> Bool? in
+                let tried = try Command.run(["tmux", "-u", "-N", "-S", socket, "show-options", "-s"])
+                refusal = tried.errors
+                return tried.status == 0 ? true : nil
+            }
+        } catch let passed as DeadlinePassed {
+            throw DeadlinePassed(what: passed.what, deadline: passed.deadline, seen: refusal)
         }
+        try tmux(
+            ["new-session", "-d", "-s", "test"] + settings + ["-x", "\(columns)", "-y", "\(lines)", "sh", "-c", line])
         try tmux("set-option", "-g", "status", "off")
     }
 
