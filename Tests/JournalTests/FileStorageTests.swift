@@ -96,8 +96,8 @@ struct FileStorageTests {
         #expect(problem(held.path)?.hasPrefix("\(held.path) is in use by process \(getpid()).") == true)
         let newer = folder + "/newer"
         try FileManager.default.createDirectory(atPath: newer, withIntermediateDirectories: true)
-        try Data("6\n".utf8).write(to: URL(filePath: newer + "/format"))
-        #expect(problem(newer)?.contains("was written by a newer Warren (format 6, this one knows 5)") == true)
+        try Data("7\n".utf8).write(to: URL(filePath: newer + "/format"))
+        #expect(problem(newer)?.contains("was written by a newer Warren (format 7, this one knows 6)") == true)
         try Data().write(to: URL(filePath: folder + "/file"))
         #expect(problem(folder + "/file/data")?.contains("--data") == true)
         #expect(problem("/proc/warren")?.contains("--data") == true)

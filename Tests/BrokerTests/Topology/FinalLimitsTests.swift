@@ -172,7 +172,8 @@ struct FinalLimitsTests {
         client.tick(at: client.node.now.advanced(milliseconds: 2000).nanoseconds)
         client.forgetFrames()
         client.send(BasicConsume(queue: "m", consumerTag: "c"), 1)
-        client.settle(disk)
+        // The request waits a second for the expired messages to go.
+        for _ in 0..<200 where client.bodies.isEmpty { client.settle(disk) }
         #expect(client.bodies == ["live0"])
         client.send(BasicReject(deliveryTag: 1, requeue: false), 1)
         client.node.change(policy(Self.toDead)) { _ in }
