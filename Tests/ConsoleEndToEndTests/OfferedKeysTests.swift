@@ -109,8 +109,14 @@ private struct Walk {
             let (client, _) = try await Clients.hold(held, of: "walk.classic", prefetch: 1, at: uri)
             defer { client.kill() }
             await desk.run(panel.name)
-            try await desk.wait(for: "a client") { !Set($0.objects(in: panel).map(\.id.name)).isSubset(of: closed) }
-            let name = try #require(desk.state.objects(in: panel).map(\.id.name).first { !closed.contains($0) })
+            // Until RabbitMQ knows a consumer's channel, the consumer is named after its queue.
+            func newClient(in state: ConsoleState) -> String? {
+                state.objects(in: panel).map(\.id.name).first {
+                    !closed.contains($0) && !$0.hasSuffix(" on walk.classic")
+                }
+            }
+            try await desk.wait(for: "a client") { newClient(in: $0) != nil }
+            let name = try #require(newClient(in: desk.state))
             for action in actions(in: place) {
                 try await go(to: name, in: panel, place)
                 try await press(action, on: name)
