@@ -120,7 +120,7 @@ struct QuorumBatch {
     }
 
     /// Appends a message in the format of the journal. It expires after `lifetime` milliseconds. With `needsRoom` a full
-    /// queue refuses it, whatever its overflow mode.
+    /// queue refuses the message in every overflow mode.
     mutating func enqueue(
         _ message: UnsafeRawBufferPointer, isPersistent: Bool, lifetime: UInt64? = nil, needsRoom: Bool = false
     ) {
