@@ -35,6 +35,7 @@ START_SECONDS = 300
 ANSWER_SECONDS = 30
 POLL_SECONDS = 0.1
 ATTEMPTS = 3
+RESERVED = []
 
 
 class Stopped(Exception):
@@ -46,12 +47,16 @@ class StartFailed(Exception):
 
 
 def free_ports(count):
-    """Ports nobody listens on; all sockets are held until the last is known, so that they differ."""
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [each.getsockname()[1] for each in sockets]
-    for each in sockets:
-        each.close()
-    return ports
+    """Ports that stay reserved until this program ends.
+
+    A server binds its ports some 15 seconds after its start. Had another broker taken one meanwhile, that broker would
+    answer the question whether this one is ready. A bound socket that does not listen keeps the system from giving its
+    port away, and still lets a server with SO_REUSEADDR listen there."""
+    for _ in range(count):
+        RESERVED.append(socket.socket())
+        RESERVED[-1].setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        RESERVED[-1].bind(("127.0.0.1", 0))
+    return [each.getsockname()[1] for each in RESERVED[-count:]]
 
 
 class Holder:
@@ -327,7 +332,6 @@ def started(arguments, data, holder):
             cluster.start(holder)
             return cluster
         except StartFailed:
-            # Between looking for a free port and taking it somebody else may have taken it.
             cluster.kill()
             if attempt == ATTEMPTS - 1:
                 raise
