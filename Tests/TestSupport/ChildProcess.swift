@@ -4,7 +4,7 @@ internal import Foundation
 public final class ChildProcess: @unchecked Sendable {
     // Guarded by `queue`: one reader or writer at a time.
     private let queue = DispatchQueue(label: "child process")
-    private let process = Process()
+    private let process: SpawnedProcess
     private let input = Pipe()
     private let output = Pipe()
     private let errors: FileHandle
@@ -19,12 +19,13 @@ public final class ChildProcess: @unchecked Sendable {
         let file = FileManager.default.temporaryDirectory.appending(path: "warren-test-\(UUID().uuidString).err")
         try Data().write(to: file)
         errors = try FileHandle(forReadingFrom: file)
-        process.standardError = try FileHandle(forWritingTo: file)
+        let writtenErrors = try FileHandle(forWritingTo: file)
         try FileManager.default.removeItem(at: file)
-        process.prepare(command, environment: environment)
-        process.standardInput = input
-        process.standardOutput = output
-        try process.run()
+        process = try SpawnedProcess(
+            command, environment: environment, input: input.fileHandleForReading, output: output.fileHandleForWriting,
+            errors: writtenErrors)
+        try input.fileHandleForReading.close()
+        try output.fileHandleForWriting.close()
     }
 
     /// Starts a command that does not itself watch its standard input; it is killed when this process ends.
@@ -49,16 +50,14 @@ public final class ChildProcess: @unchecked Sendable {
 
     /// Closes the standard input, which ends a guard or a script, and waits for the end.
     public func stop() {
-        guard process.isRunning else { return }
         try? input.fileHandleForWriting.close()
-        process.waitUntilExit()
+        process.wait()
     }
 
     /// Kills the process with SIGKILL and waits for the end.
     public func kill() {
-        guard process.isRunning else { return }
-        Foundation.kill(process.processIdentifier, SIGKILL)
-        process.waitUntilExit()
+        process.kill()
+        process.wait()
     }
 
     /// Waits for the next line of output.
@@ -106,7 +105,6 @@ public final class ChildProcess: @unchecked Sendable {
             buffer += chunk[..<count]
         }
     }
-
 }
 
 /// A process ended, or answered wrongly, while a test waited for it.

@@ -16,17 +16,16 @@ public struct Command: Sendable {
         let folder = FileManager.default.temporaryDirectory.appending(path: "warren-test-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }
-        let process = Process()
-        process.prepare(command, environment: environment)
-        process.standardInput = try handle(folder.appending(path: "in"), input ?? Data(), reading: true)
-        process.standardOutput = try handle(folder.appending(path: "out"), Data(), reading: false)
-        process.standardError = try handle(folder.appending(path: "err"), Data(), reading: false)
-        try process.run()
-        process.waitUntilExit()
+        let status = try SpawnedProcess(
+            command, environment: environment,
+            input: handle(folder.appending(path: "in"), input ?? Data(), reading: true),
+            output: handle(folder.appending(path: "out"), Data(), reading: false),
+            errors: handle(folder.appending(path: "err"), Data(), reading: false)
+        ).wait()
         return Command(
             output: String(decoding: try Data(contentsOf: folder.appending(path: "out")), as: UTF8.self),
             errors: String(decoding: try Data(contentsOf: folder.appending(path: "err")), as: UTF8.self),
-            status: process.terminationReason == .exit ? process.terminationStatus : -process.terminationStatus)
+            status: status)
     }
 
     /// Runs a command that must succeed and gives its standard output.
@@ -42,17 +41,6 @@ public struct Command: Sendable {
     private static func handle(_ file: URL, _ content: Data, reading: Bool) throws -> FileHandle {
         try content.write(to: file)
         return reading ? try FileHandle(forReadingFrom: file) : try FileHandle(forWritingTo: file)
-    }
-}
-
-extension Process {
-    /// Sets a command found by `PATH`, and variables beside those of this process.
-    func prepare(_ command: [String], environment: [String: String]) {
-        executableURL = URL(filePath: "/usr/bin/env")
-        // Swift's threads block signals, and a command would inherit that. Then tmux never sees SIGTERM, and a script never
-        // the alarm that is its time limit.
-        arguments = ["--default-signal"] + command
-        self.environment = ProcessInfo.processInfo.environment.merging(environment) { _, new in new }
     }
 }
 

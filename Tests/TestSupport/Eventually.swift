@@ -15,8 +15,10 @@ public func eventually<Found>(
     let clock = ContinuousClock()
     let end = clock.now + deadline
     while true {
+        // A look that began in time may have stood still on a busy machine, and tells nothing about the present.
+        let isLast = clock.now >= end
         if let found = try await look() { return found }
-        guard clock.now < end else { throw DeadlinePassed(what: what, deadline: deadline, seen: "") }
+        guard !isLast else { throw DeadlinePassed(what: what, deadline: deadline, seen: "") }
         try await clock.sleep(for: interval)
     }
 }

@@ -49,6 +49,11 @@ public final class TestBroker: Sendable {
         return try await TestBroker(.guarded(command), isGuarded: true)
     }
 
+    deinit {
+        // A test whose broker has died fails with a timeout, which does not tell why.
+        if !isGuarded, !process.isRunning, case let said = process.errorText, !said.isEmpty { print(said) }
+    }
+
     /// Port of its first AMQP listener on 127.0.0.1.
     public var amqpPort: Int { amqpPorts[0] }
 

@@ -43,7 +43,7 @@ public final class TmuxSession: Sendable {
                 return tried.status == 0 ? true : nil
             }
         } catch let passed as DeadlinePassed {
-            throw DeadlinePassed(what: passed.what, deadline: passed.deadline, seen: refusal)
+            throw DeadlinePassed(what: passed.what, deadline: passed.deadline, seen: refusal + server.errorText)
         }
         try tmux(
             ["new-session", "-d", "-s", "test"] + settings + ["-x", "\(columns)", "-y", "\(lines)", "sh", "-c", line])
