@@ -172,6 +172,19 @@ struct SideEffectTests {
         #expect(state.press([.tab, .enter]).contains { if case .perform = $0 { true } else { false } })
     }
 
+    @Test("no to the side effects of a form brings the form back with what was typed")
+    func formComesBack() throws {
+        var state = try Fixture.console(monitor: Fixture.objects())
+        _ = state.press(["P"])
+        state.enter(text: "typed")
+        let typed = try #require(state.form).fields.map(\.text)
+        let asked = state.press([.enter, .enter])
+        _ = state.answer(asked, with: SideEffects(overflows: [id("invoices"): .init(count: 1)]))
+        #expect(state.form == nil && state.press([.escape]).isEmpty)
+        #expect(state.form?.fields.map(\.text) == typed && typed.contains { $0.contains("typed") })
+        #expect(state.press([.escape]).isEmpty && state.dialog == nil)
+    }
+
     @Test("marked queues are not deleted before their common side effects are on the screen")
     func marked() throws {
         var state = try Fixture.console(monitor: Fixture.objects())

@@ -75,6 +75,7 @@ extension ConsoleState {
         case .cancelled:
             closeDialog()
             receipt = .note("\(confirmation.mutation.words.verb) \(confirmation.mutation.words.title): cancelled")
+            reopenForm(of: confirmation.mutation)
         case .confirmed:
             // A refusal of the broker brings back the form that led here.
             if sentForm?.mutation == confirmation.mutation { sentForm?.isAwaited = true }

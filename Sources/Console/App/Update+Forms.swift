@@ -34,6 +34,13 @@ extension ConsoleState {
         return []
     }
 
+    /// The user has answered no to the question that followed a form. The form comes back with what was typed.
+    mutating func reopenForm(of mutation: Mutation) {
+        guard let sent = sentForm, sent.mutation == mutation else { return }
+        sentForm = nil
+        dialog = .form(sent.form.refused(nil, at: now))
+    }
+
     /// The change of a form has ended. Selects what it has created, or brings the form back with the reason of a refusal.
     mutating func finishForm(of mutation: Mutation, _ result: Result<MutationResult, EndpointError>) {
         guard let sent = sentForm, sent.mutation == mutation else { return }
