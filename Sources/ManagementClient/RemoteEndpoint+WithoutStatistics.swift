@@ -7,7 +7,7 @@ import Synchronization
 extension RemoteEndpoint {
     /// The policies of the listed queues are read again after this time.
     private static let settingsLifetime: Duration = .seconds(30)
-    /// The connections of at most this many users are listed: each user is one request.
+    /// With more users than this, connections are not listed: each user is one request.
     private static let maxUsers = 50
 
     /// Whether the last overview said so.
@@ -66,8 +66,13 @@ extension RemoteEndpoint {
         guard let user = try await capabilities().user else { return [] }
         var users = [Named(name: user.name)]
         if user.has(.administrator) { users = try await get("/api/users", "the list of users", tag: "administrator") }
+        guard users.count <= Self.maxUsers else {
+            throw .refused(
+                "the list of connections",
+                reason: "its statistics are off, and its \(users.count) users are too many to ask for one by one")
+        }
         var connections: [ConnectionInfo] = []
-        for name in users.prefix(Self.maxUsers).map(\.name) {
+        for name in users.map(\.name) {
             do throws(EndpointError) {
                 let own: [ConnectionInfo] = try await get(
                     "/api/connections/username/\(name.percentEncoded)", "the connections of user '\(name)'",

@@ -37,6 +37,29 @@ import Testing
         }
     }
 
+    @Test("without statistics the connections of all users are listed, or none and why", arguments: [50, 51])
+    func connectionsByUser(users: Int) async throws {
+        let names = (1...users).map { #"{"name": "u\#($0)"}"# }.joined(separator: ",")
+        try await withEndpoint({ request in
+            switch request.line {
+            case "GET /api/overview":
+                .json(#"{"product_name": "RabbitMQ", "rabbitmq_version": "4.3.6", "disable_stats": true}"#)
+            case "GET /api/whoami": .json(#"{"name": "admin", "tags": ["administrator"]}"#)
+            case "GET /api/users": .json("[\(names)]")
+            case "GET /api/connections/username/u50": .json(#"[{"name": "of the last", "vhost": "/"}]"#)
+            default: .json("[]")
+            }
+        }) { endpoint, _ in
+            _ = try await endpoint.overview()
+            if users == 50 {
+                #expect(try await endpoint.connections(ListRequest()).items.map(\.name) == ["of the last"])
+            } else {
+                let error = await failure { () throws(EndpointError) in try await endpoint.connections(ListRequest()) }
+                #expect(error?.message.contains("51 users are too many") == true)
+            }
+        }
+    }
+
     @Test("no request is sent with a name that the server would take for another path", arguments: [".", "..", ""])
     func unaddressable(name: String) async throws {
         try await withEndpoint({ _ in .json("", status: 204) }) { endpoint, server in
