@@ -16,7 +16,9 @@ public struct ExactName: Hashable, Comparable, Sendable, ExpressibleByStringLite
 
     /// Whether the bytes are the same.
     public static func == (left: ExactName, right: ExactName) -> Bool {
-        left.wrappedValue == right.wrappedValue && left.wrappedValue.utf8.elementsEqual(right.wrappedValue.utf8)
+        var (left, right) = (left.wrappedValue, right.wrappedValue)
+        // Routing compares names for each message, and a string's own view of its bytes is several times slower.
+        return left.withUTF8 { left in right.withUTF8 { left.count == $0.count && left.elementsEqual($0) } }
     }
 
     /// In the order of strings. The bytes decide between two names that look alike.
