@@ -32,7 +32,7 @@ extension RemoteEndpoint: Configuring {
                 "/api/global-parameters", "the list of global parameters", tag: "policymaker")
             return parameters.map(Setting.globalParameter)
         case .vhost:
-            let vhosts: [VhostMetadata] = try await get("/api/vhosts", "the list of vhosts", tag: "management")
+            let vhosts: [VhostMetadata] = try await listedVhosts()
             return vhosts.map(Setting.vhost)
         case .tracing: return try await vhosts().filter { $0.tracing == true }.map { .tracing(vhost: $0.name) }
         case .vhostLimit:

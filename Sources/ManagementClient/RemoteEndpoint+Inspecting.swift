@@ -81,7 +81,7 @@ extension RemoteEndpoint {
 
     /// The vhosts that the user may see, by name.
     public func vhosts() async throws(EndpointError) -> [VhostInfo] {
-        let vhosts: [VhostInfo] = try await get("/api/vhosts", "the list of vhosts", tag: "management")
+        let vhosts: [VhostInfo] = try await listedVhosts()
         let closed = try await closedVhosts(among: vhosts.map(\.name))
         let list = vhosts.sorted { $0.name < $1.name }.map { vhost in
             var vhost = vhost

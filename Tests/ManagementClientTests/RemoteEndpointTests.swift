@@ -60,6 +60,21 @@ import Testing
         }
     }
 
+    @Test("a vhost that RabbitMQ 4.3 lists without a name, while another client deletes it, is left out")
+    func vhostBeingDeleted() async throws {
+        try await withEndpoint({ request in
+            switch request.line {
+            case "GET /api/overview": .json(Self.rabbit)
+            case "GET /api/vhosts": .json(#"[{"messages": 0}, {"name": "/"}]"#)
+            default: .json("[]")
+            }
+        }) { endpoint, _ in
+            let vhosts = try await endpoint.vhosts()
+            let settings = try await endpoint.settings([.vhost], vhost: nil, name: nil)
+            #expect(vhosts.map(\.name) == ["/"] && settings.count == 1)
+        }
+    }
+
     @Test("no request is sent with a name that the server would take for another path", arguments: [".", "..", ""])
     func unaddressable(name: String) async throws {
         try await withEndpoint({ _ in .json("", status: 204) }) { endpoint, server in
