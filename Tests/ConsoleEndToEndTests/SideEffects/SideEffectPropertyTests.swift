@@ -134,6 +134,15 @@ private struct TopologyRun {
         if !condition { throw Failure(description: failure()) }
     }
 
+    /// RabbitMQ 4.3 answers 500 for its list of users while another topology deletes a user.
+    private func reread<Value>(_ read: () async throws(EndpointError) -> Value) async throws(EndpointError) -> Value {
+        do throws(EndpointError) {
+            return try await read()
+        } catch .server(500, _) {
+            return try await read()
+        }
+    }
+
     private func id(_ name: String) -> ObjectID { ObjectID(vhost: topology.vhost, name: name) }
 
     // MARK: Making a change
@@ -149,7 +158,7 @@ private struct TopologyRun {
         if names.contains(where: { expected.queues[$0]?.isExclusive == true }) { return nil }
         let isRefusable = mayFail || names.contains { [".", ".."].contains($0) }
         do throws(EndpointError) {
-            let radius = try await mutation.readAnew(endpoint).get()
+            let radius = try await reread { () throws(EndpointError) in try await mutation.readAnew(endpoint).get() }
             history += radius.effects.sentences
             let result = try await mutation.run(context).get()
             expected.apply(radius.effects)
@@ -199,7 +208,9 @@ private struct TopologyRun {
             expected.policies.remove(policy)
         case .permissions:
             guard let client = rng.pick(expected.clients.keys.sorted()) else { return }
-            let user = try await ListedUser.read(endpoint, user: client)
+            let user = try await reread { () throws(EndpointError) in
+                try await ListedUser.read(endpoint, user: client)
+            }
             try await change(.clearPermission(PermissionCell(user: user, vhost: topology.vhost), isLogin: false))
             try await change(.setPermission(topology.permission(of: client)))
         case .closeConnection, .deleteUser: try await disconnect(deletesUser: step == .deleteUser)
