@@ -17,7 +17,7 @@ public struct ExactName: Hashable, Comparable, Sendable, ExpressibleByStringLite
     /// Whether the bytes are the same.
     public static func == (left: ExactName, right: ExactName) -> Bool {
         var (left, right) = (left.wrappedValue, right.wrappedValue)
-        // Routing compares names for each message, and a string's own view of its bytes is several times slower.
+        // Routing compares names for each message, and a string's own view of its bytes is slower.
         return left.withUTF8 { left in right.withUTF8 { left.count == $0.count && left.elementsEqual($0) } }
     }
 
