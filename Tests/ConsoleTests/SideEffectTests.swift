@@ -12,6 +12,8 @@ struct SideEffectTests {
     private struct Broker: Inspecting {
         let address = "http://mq.example:15672"
         var queueList: [QueueInfo] = []
+        /// What the statistics still say of a queue, where that differs from the list without them.
+        var lateStatistics: [QueueInfo] = []
         var exchangeList: [ExchangeInfo] = []
         var bindingList: [BindingInfo] = []
         var policyList: [PolicyInfo] = []
@@ -25,7 +27,9 @@ struct SideEffectTests {
         func nodes() -> [NodeInfo] { [] }
         func queues(_ request: QueuePageRequest) -> Page<QueueInfo> { Page(whole: queueList) }
         func queue(vhost: String, name: String) throws(EndpointError) -> QueueInfo {
-            guard let queue = queueList.first(where: { $0.name == name }) else { throw .notFound(name) }
+            guard let queue = (lateStatistics + queueList).first(where: { $0.name == name }) else {
+                throw .notFound(name)
+            }
             return queue
         }
         func exchanges(_ request: ListRequest) -> Page<ExchangeInfo> { Page(whole: exchangeList) }
@@ -137,6 +141,23 @@ struct SideEffectTests {
                 "Queues lose their dead-letter exchange, and their dead letters with it: jobs.",
                 "Exchanges lose their alternate exchange, and drop unroutable messages: front.",
             ])
+    }
+
+    @Test("a publish follows the policy that holds now, while the statistics still name the former one")
+    func lateStatistics() async throws {
+        let (free, full) = (
+            queue("jobs") { $0.effectivePolicyDefinition = [:] },
+            queue("jobs") { ($0.policy, $0.effectivePolicyDefinition) = ("cap", ["max-length": 20]) }
+        )
+        let publish = Mutation.publish(id(""), OutgoingMessage(routingKey: "jobs", payload: []))
+        let drop = ["A length limit drops 1 message, the oldest of jobs."]
+        #expect(try await Broker(queueList: [free], lateStatistics: [full]).says(publish) == [])
+        #expect(try await Broker(queueList: [full], lateStatistics: [free]).says(publish) == drop)
+        // Without statistics RabbitMQ 3.10 names neither the settings nor the operator policy.
+        var limit = policy(["max-length": 20])
+        limit.isOperator = true
+        let old = Broker(queueList: [queue("jobs")], lateStatistics: [free], policyList: [limit])
+        #expect(try await old.says(publish) == drop)
     }
 
     @Test("a policy says what it drops, what expires, and which policy it replaces")

@@ -65,7 +65,7 @@ public struct PolicyBook {
 
     /// The settings of a queue's policy and operator policy together. RabbitMQ 3.10 lists neither them nor the operator
     /// policy without statistics. Of two numbers the smaller one counts (RabbitMQ, "Policies": operator policies).
-    func definition(of queue: QueueInfo) -> [String: JSONValue] {
+    public func definition(of queue: QueueInfo) -> [String: JSONValue] {
         if let reported = queue.effectivePolicyDefinition { return reported }
         return definition(of: queue, whosePolicyIs: queue.policy)
     }

@@ -238,10 +238,12 @@ private struct TopologyRun {
                 }
             }
         }
-        let refusing = try await endpoint.everyQueue(vhost: topology.vhost, withStatistics: true).filter {
+        // With statistics the list may still have the policy from before the last step.
+        let refusing = try await endpoint.everyQueue(vhost: topology.vhost).filter { [expected] in
             let rules = QueueRules($0)
             return reached.contains($0.name) && rules.refusesWhenFull
-                && $0.messagesReady ?? 0 >= rules.maxLength ?? .max
+                && expected.queues[$0.name]?.ready ?? 0 >= rules.maxLength ?? .max
+
         }
         // A message that only some of its queues take has no result that a broker could report.
         guard refusing.isEmpty || reached.count == 1 else { return }

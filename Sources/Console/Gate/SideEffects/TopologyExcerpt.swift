@@ -1,3 +1,4 @@
+import Audit
 import Management
 
 /// The parts of a broker's topology that were read to find the ``SideEffects`` of a change.
@@ -24,6 +25,8 @@ struct TopologyExcerpt: Sendable {
 
     /// Nil where the broker does not name the owner.
     private var owners: [QueueID: String?] = [:]
+    /// Single queues without their statistics; nil for a queue that does not exist.
+    private var listed: [QueueID: QueueInfo?] = [:]
     /// Queues with their statistics; nil for a queue that does not exist.
     private var measured: [QueueID: QueueInfo?] = [:]
     /// The vhosts of which every queue is in `measured`.
@@ -46,16 +49,12 @@ struct TopologyExcerpt: Sendable {
     }
 
     /// A queue with its arguments and the settings of its policies; nil if it does not exist.
+    ///
+    /// With its statistics a queue reports its former policy for seconds: findings/queue-reports-its-old-policy.sh.
     func settings(of id: QueueID) throws(Part) -> QueueInfo? {
-        guard let queues = queuesByVhost[id.vhost] else {
-            if let queue = measured[id] { return queue }
-            throw .settings(id)
-        }
-        // RabbitMQ 3.10 reports the settings of a policy only with the statistics.
-        if let queue = queues[id], queue.policy != nil, queue.effectivePolicyDefinition == nil {
-            return try figures(of: id)
-        }
-        return queues[id]
+        guard let queue = queuesByVhost[id.vhost].map({ $0[id] }) ?? listed[id] else { throw .settings(id) }
+        // The statistics are the only source for a user who may not read policies.
+        return queue?.policy != nil && queue?.effectivePolicyDefinition == nil ? try figures(of: id) : queue
     }
 
     /// A queue with its statistics; nil if it does not exist.
@@ -107,8 +106,15 @@ struct TopologyExcerpt: Sendable {
     /// Requests a missing part, or a larger one that contains it.
     mutating func read(_ part: Part, at endpoint: any Inspecting) async throws(EndpointError) {
         switch part {
-        case .settings(let id) where id.hasPath && measured.count < Self.maxSingleReads,
-            .figures(let id) where id.hasPath && measured.count < Self.maxSingleReads:
+        case .settings(let id) where listed.count < Self.maxSingleReads:
+            do throws(EndpointError) {
+                let queue = try await endpoint.listedQueue(id, withStatistics: false)
+                listed[id] = try await addingPolicies(to: [queue], in: id.vhost, at: endpoint).first
+            } catch .notFound {
+                listed[id] = .some(nil)
+            }
+        case .figures(let id) where id.hasPath && measured.count < Self.maxSingleReads:
+
             measured[id] = .some(try await endpoint.existingQueue(id))
         case .owner(let id):
             let queue = try await endpoint.existingQueue(id)
@@ -128,7 +134,10 @@ struct TopologyExcerpt: Sendable {
             bindingsByScope.merge(Dictionary(grouping: all, by: \.destinationScope)) { $1 }
             boundVhosts.insert(scope.end.vhost)
         case .queues(let vhost):
-            queuesByVhost[vhost] = Dictionary(try await endpoint.everyQueue(vhost: vhost).map { ($0.id, $0) }) { $1 }
+            let queues = try await addingPolicies(
+                to: try await endpoint.everyQueue(vhost: vhost), in: vhost, at: endpoint)
+            queuesByVhost[vhost] = Dictionary(queues.map { ($0.id, $0) }) { $1 }
+
         case .exchanges(let vhost):
             var exchanges = try await endpoint.everyExchange(vhost: vhost)
             if exchanges.contains(where: { $0.policy != nil }) {
@@ -143,6 +152,24 @@ struct TopologyExcerpt: Sendable {
                 consumersByVhost[vhost] = .some(nil)
             }
         case .policies(let vhost): policiesByVhost[vhost] = try await endpoint.allPolicies(vhost: vhost)
+        }
+    }
+
+    /// Adds the settings of policies where a list without statistics lacks them, as on RabbitMQ 3.10.
+    private mutating func addingPolicies(
+        to queues: [QueueInfo], in vhost: String, at endpoint: any Inspecting
+    ) async throws(EndpointError) -> [QueueInfo] {
+        guard queues.contains(where: { $0.effectivePolicyDefinition == nil }) else { return queues }
+        if policiesByVhost[vhost] == nil {
+            do throws(EndpointError) { try await read(.policies(vhost), at: endpoint) } catch .forbidden {
+                return queues
+            }
+        }
+        let policies = PolicyBook(policiesByVhost[vhost] ?? [])
+        return queues.map {
+            var queue = $0
+            queue.effectivePolicyDefinition = policies.definition(of: queue)
+            return queue
         }
     }
 
