@@ -85,6 +85,40 @@ import Testing
         #expect(lines[51].contains("████") && lines.contains { $0.hasPrefix("╭─ Ready 28.4k ─") })
     }
 
+    @Test(
+        "at 200×55 an object's charts leave room for related tables",
+        arguments: [
+            (PanelID.exchanges, "╭─ Queues "), (.consumers, "╭─ Queues "), (.connections, "╭─ Queues "),
+            (.nodes, "╭─ Queues led by rabbit@mq-1 "),
+        ])
+    func relatedTables(panel: PanelID, title: String) throws {
+        let frame = try Fixture.console(columns: 200, rows: 55, monitor: Screens.monitor(), panel: panel).render()
+        #expect(frame.text.contains(title), "\(frame.text)")
+    }
+
+    @Test("charts write their scale as sparklines do")
+    func scales() throws {
+        let frame = try Fixture.console(columns: 200, rows: 55, monitor: Screens.monitor(), panel: .exchanges).render()
+        #expect(frame.text.contains("0–3k/s · last 60s"), "\(frame.text)")
+    }
+
+    @Test("a status message of two lines covers no border")
+    func longStatus() throws {
+        var state = try Fixture.console()
+        _ = state.update(.done(String(repeating: "word ", count: 25)), at: state.now)
+        let frame = state.render()
+        #expect(frame.line(20).hasPrefix("╰") && frame.line(21).hasPrefix(" · word"), "\(frame.text)")
+    }
+
+    @Test("a long address is cut before the header leaves out the count of nodes")
+    func longAddress() throws {
+        let left = ["rabbitmq.production.eu-central-1.example:15671", "vhost:all", "nodes 2/3"]
+        let header = Header(
+            left: left.map { .init(text: $0, role: .text) }, right: [.init(text: "✖ mq-3 down", role: .critical)])
+        let line = try drawn(60, 1) { header.draw(row: 0, &$0) }.line(0)
+        #expect(line.hasPrefix(" rabbitmq") && line.hasSuffix("vhost:all  nodes 2/3  ✖ mq-3 down"), "\(line)")
+    }
+
     @Test("a sentence that the detail has is not repeated above it")
     func sentenceOnce() throws {
         var state = try Fixture.console(columns: 120, rows: 40, monitor: Screens.monitor(), panel: .shovels)

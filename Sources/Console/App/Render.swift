@@ -11,17 +11,21 @@ extension ConsoleState {
             return canvas.frame
         }
         draw(panel, in: panelArea(on: size), &canvas)
-        // Drawn after the panel, because a long status message covers the end of the panel.
+        // Drawn after the panel, because on a low screen a long status message covers the end of the panel.
         Chrome.draw(self, &canvas)
         dialog?.draw(self, &canvas)
         return canvas.frame
     }
 
-    /// The area of the open panel. The welcome is the first thing that a user sees, so it covers no part of the panel.
+    /// The area of the open panel. It ends above the footnotes, so that its boxes stay whole. A low screen has no rows to
+    /// give, except to the welcome, which is the first thing that a user sees.
     func panelArea(on size: Size) -> Rect {
-        let area = ChromeLayout(size).panel
-        guard let welcome = settings.welcome?.status(self), status == welcome else { return area }
-        return area.top(area.rows + 1 - welcome.rowCount(on: size))
+        let layout = ChromeLayout(size)
+        guard layout.activity != nil || (status != nil && status == settings.welcome?.status(self)) else {
+            return layout.panel
+        }
+        let rows = footnotes(on: size).reduce(0) { $0 + $1.rowCount(on: size) }
+        return layout.panel.top(layout.panel.rows + 1 - max(1, rows))
     }
 
     /// Draws any panel into any area. The panel sees a state in which it is the open one, and has that size.

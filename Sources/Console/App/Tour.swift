@@ -90,7 +90,7 @@ extension ConsoleState {
     /// How long a status message stands above the tour's line.
     private static let statusTime: Duration = .seconds(5)
 
-    /// The status message while it is on the screen. With a tour it covers a line of the panel, so it disappears after
+    /// The status message while it is on the screen. With a tour it takes a line from the panel, so it disappears after
     /// a while.
     var shownStatus: StatusMessage? {
         // The border of a list has room only for the beginning of this error.

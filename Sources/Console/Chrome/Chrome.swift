@@ -6,11 +6,8 @@ enum Chrome {
         let layout = ChromeLayout(canvas.size)
         Header(state).draw(row: layout.header, &canvas)
         drawTabs(state, row: layout.tabs, &canvas)
-        var top = drawStatus(state, row: layout.status, &canvas)
-        if let line = state.unknownResultLine {
-            canvas.fill(Rect(column: 0, row: top - 1, columns: canvas.size.columns, rows: 1), .text)
-            top = canvas.putWords(line, .warning, sign: ("?", .warning), hint: state.unknownResultHint, row: top - 1)
-        }
+        var top = layout.footer
+        for note in state.footnotes(on: canvas.size) { top = note.draw(row: top - 1, &canvas) }
         if let row = layout.activity { drawActivity(state, row: min(row, top - 1), &canvas) }
         if !state.isSnapshot { Footer(state, width: canvas.size.columns).draw(row: layout.footer, &canvas) }
     }
@@ -19,7 +16,6 @@ enum Chrome {
     /// panel.
     private static func drawActivity(_ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
         guard let move = state.activityLine else { return }
-        if row != ChromeLayout(canvas.size).activity { canvas.rule(row: row, .border) }
         let words = TextWidth.cutEnd(move, canvas.size.columns - 6)
         canvas.put(" \(words) ", .title, column: 2, row: row)
     }
@@ -40,21 +36,19 @@ enum Chrome {
             canvas.put(hint + " ", .dim, endingAt: canvas.size.columns, row: row)
         }
     }
+}
 
-    /// Draws the line of the tour, and the status message above it. Returns the row where they begin.
-    private static func drawStatus(_ state: ConsoleState, row: Int, _ canvas: inout Canvas) -> Int {
+extension ConsoleState {
+    /// The texts above the footer, the lowest first: the tour, the status message, and changes without an answer.
+    func footnotes(on size: Size) -> [Footnote] {
+        let unknown = unknownResultLine.map { Footnote($0, .warning, sign: ("?", .warning), hint: unknownResultHint) }
         // On the lowest screens a move has no line of its own, so it takes the status message's.
-        if ChromeLayout(canvas.size).activity == nil, !state.isSnapshot,
-            let words = state.activities.first(where: { $0.lineElsewhere != nil })?.line
+        if ChromeLayout(size).activity == nil, !isSnapshot,
+            let words = activities.first(where: { $0.lineElsewhere != nil })?.line
         {
-            canvas.put(TextWidth.cutEnd(words, canvas.size.columns - 2), .title, column: 1, row: row)
-            return row
+            return [Footnote(TextWidth.cutEnd(words, size.columns - 2), .title), unknown].compactMap { $0 }
         }
-        guard let tour = state.tour, !state.isSnapshot else { return state.shownStatus?.draw(row: row, &canvas) ?? row }
-        let top = canvas.putWords(tour.line(state), .title, hint: ":tour off", row: row)
-        guard let status = state.shownStatus else { return top }
-        canvas.fill(Rect(column: 0, row: top - 1, columns: canvas.size.columns, rows: 1), .text)
-        return status.draw(row: top - 1, &canvas)
+        let step = isSnapshot ? nil : tour.map { Footnote($0.line(self), .title, hint: ":tour off") }
+        return [step, shownStatus?.footnote, unknown].compactMap { $0 }
     }
-
 }

@@ -25,7 +25,7 @@ extension CommandPrompt: Dialog {
         } else if options.count > 1 || options.first.map({ $0 != field.text }) == true {
             drawOptions(options, current: current, row: layout.status, &canvas)
         } else if let meaning = meaning(of: field.text) {
-            canvas.putWords(meaning, .dim, row: layout.status)
+            Footnote(meaning, .dim).draw(row: layout.status, &canvas)
         }
     }
 

@@ -89,7 +89,7 @@ protocol Panel: Sendable {
     static func detailHeight(_ state: ConsoleState) -> Int
     /// The charts of one object over the last minute.
     static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart]
-    /// What a tall screen shows under the detail of an object that has no charts.
+    /// What a tall screen shows under the detail and the charts of an object.
     static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings
 }
 
@@ -133,9 +133,7 @@ extension Panel {
     }
     static func detailHeight(_ state: ConsoleState) -> Int { ObjectDetailView.height(state) }
     static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] { [] }
-    static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings {
-        Surroundings(charts: TimeChart.totals(state.monitor))
-    }
+    static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings { .queues("Queues", state) }
 }
 
 /// What a panel is called.

@@ -20,6 +20,7 @@ package struct Header {
     }
 
     private let gap = 2
+    private let minNameWidth = 12
     private let left: [Piece]
     private let right: [Piece]
 
@@ -33,13 +34,15 @@ package struct Header {
         var column = max(0, canvas.size.columns - 1 - width)
         let room = column - 1 - gap
         for piece in right { column += piece.draw(column: column, row: row, &canvas) + gap }
+        // A long address gives way if all other pieces fit then.
+        let nameRoom = left.dropFirst().reduce(room) { $0 - TextWidth.of($1.text) - gap }
         var pen = 1
         for (place, piece) in left.enumerated() {
             let rest = room + 1 - pen
             // Only the first piece is cut; other pieces without room are left out.
             guard place == 0 || TextWidth.of(piece.text) <= rest, rest > 0 else { break }
             var cut = piece
-            cut.text = TextWidth.cutMiddle(piece.text, rest)
+            cut.text = TextWidth.cutMiddle(piece.text, place == 0 && nameRoom >= minNameWidth ? nameRoom : rest)
             pen += cut.draw(column: pen, row: row, &canvas) + gap
         }
     }

@@ -7,8 +7,7 @@ package struct ChartGroup<Subject> {
         let role: ThemeRole
         /// The newest value as text.
         let latest: String
-        /// Writes the top of the scale.
-        let figure: (Double?) -> String
+        let unit: ChartUnit
         /// The values for `count` equal parts of the minute before `end`.
         let values: (_ end: Duration, _ count: Int) -> [Double?]
         let hasValues: Bool
@@ -17,10 +16,10 @@ package struct ChartGroup<Subject> {
         package init<Point>(
             _ name: String, _ role: ThemeRole, _ points: some BidirectionalCollection<Point>,
             at time: @escaping (Point) -> Duration, _ value: @escaping (Point) -> Double?,
-            _ figure: @escaping (Double?) -> String = { $0 == nil ? Figures.notProvided : Figures.rate($0) + "/s" }
+            _ unit: ChartUnit = .perSecond
         ) {
-            (self.name, self.role, self.figure) = (name, role, figure)
-            latest = figure(points.last.flatMap(value))
+            (self.name, self.role, self.unit) = (name, role, unit)
+            latest = unit.figure(points.last.flatMap(value))
             values = { TimeSeries.buckets(points, time: time, value: value, end: $0, count: $1) }
             hasValues = points.contains { value($0) != nil }
         }
@@ -29,6 +28,14 @@ package struct ChartGroup<Subject> {
     /// The lowest box that shows a chart.
     package static var minRows: Int { 4 }
     private static var minColumns: Int { 20 }
+    /// More series stand in two bands if there is room.
+    private static var maxPerBand: Int { 3 }
+
+    /// The most rows that these charts can use. A taller chart shows no more, and a steady series makes it a slab.
+    package static func maxRows(of groups: [Self]) -> Int {
+        let count = groups.reduce(0) { $0 + $1.series.count }
+        return count == 0 ? 0 : count > maxPerBand ? 26 : 13
+    }
 
     /// The object whose kept samples fill the charts when they open. One of an object's groups names it: the first.
     package let subject: Subject?
@@ -52,7 +59,7 @@ package struct ChartGroup<Subject> {
             let top = FilledChart.roundTop(of: values.map { $0.map { $0 * 1.1 } })
             return group.series.map { (series: $0, top: top) }
         }
-        let upper = all.count > 3 && area.rows >= 12 ? all.count / 2 : all.count
+        let upper = all.count > maxPerBand && area.rows >= 12 ? all.count / 2 : all.count
         let bands =
             upper == all.count
             ? [(all[...], area)]
@@ -70,7 +77,7 @@ package struct ChartGroup<Subject> {
 extension ChartGroup.Series {
     fileprivate func draw(top: Double, endingAt end: Duration, isOld: Bool, in area: Rect, _ canvas: inout Canvas) {
         let inside = TitledBox.inside(area)
-        let scales = ["0–\(figure(top)) · last 60s", "0–\(figure(top))"]
+        let scales = [unit.scale(top: top) + " · last 60s", unit.scale(top: top)]
         let note = hasValues ? scales.first { TextWidth.of($0) <= area.columns - 6 } : "no figures"
         TitledBox(name, count: latest, note: note).drawBorder(in: area, &canvas)
         FilledChart(values(end, inside.columns), isOld ? .stale : role, top: top).draw(in: inside, &canvas)

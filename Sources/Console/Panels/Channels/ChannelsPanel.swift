@@ -44,7 +44,7 @@ struct ChannelsPanel: Panel {
                 ]),
             TimeChart(
                 [
-                    TimeChart.Series("Unacked", .unacked, points, at: \.time, \.level, Figures.whole)
+                    TimeChart.Series("Unacked", .unacked, points, at: \.time, \.level, .count)
                 ]),
         ]
     }

@@ -27,16 +27,21 @@ struct ConnectionsPanel: Panel {
     }
 
     static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {
-        func perSecond(_ bytes: Double?) -> String { Figures.octets(bytes) + (bytes == nil ? "" : "/s") }
         let points = monitor.history.object(.connection(ref.id.name))
         return [
             TimeChart(
                 subject: .connection(ref.id.name),
                 [
-                    TimeChart.Series("From the client", .publish, points, at: \.time, \.incoming, perSecond),
-                    TimeChart.Series("To the client", .deliver, points, at: \.time, \.outgoing, perSecond),
+                    TimeChart.Series("From the client", .publish, points, at: \.time, \.incoming, .bytesPerSecond),
+                    TimeChart.Series("To the client", .deliver, points, at: \.time, \.outgoing, .bytesPerSecond),
                 ])
         ]
+    }
+
+    static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings {
+        let own = (state.monitor.channels.value?.items ?? []).filter { $0.connectionName == ref.id.name }
+        let channels = own.isEmpty ? [] : [Surroundings.List("Its channels", own, ChannelRows.columns)]
+        return Surroundings(lists: channels + Surroundings.queues("Queues", state).lists)
     }
 
     static func client(_ ref: ObjectRef, _ monitor: MonitorState) -> Client? {

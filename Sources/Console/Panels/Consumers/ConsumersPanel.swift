@@ -36,7 +36,7 @@ struct ConsumersPanel: Panel {
                 ]),
             TimeChart(
                 [
-                    TimeChart.Series("Channel holds", .unacked, points, at: \.time, \.level, Figures.whole)
+                    TimeChart.Series("Channel holds", .unacked, points, at: \.time, \.level, .count)
                 ]),
         ]
     }

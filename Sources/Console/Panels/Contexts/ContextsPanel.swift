@@ -55,7 +55,7 @@ struct ContextsPanel: Panel {
         return Surroundings(charts: [
             TimeChart(lines.map { .init("\($0.label.name) in", .publish, $0.points, at: \.time, \.publish) }),
             TimeChart(
-                lines.map { .init("\($0.label.name) ready", .depth, $0.points, at: \.time, \.ready, Figures.whole) }),
+                lines.map { .init("\($0.label.name) ready", .depth, $0.points, at: \.time, \.ready, .count) }),
         ])
     }
 

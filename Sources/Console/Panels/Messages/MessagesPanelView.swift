@@ -90,8 +90,7 @@ enum MessagesPanelView {
         }
         .sorted { ($0.publishIn?.value ?? 0) > ($1.publishIn?.value ?? 0) }
         return Surroundings(
-            lists: used.isEmpty ? [] : [Surroundings.List("Exchanges to tail", used, ExchangeRows.columns)],
-            charts: TimeChart.totals(monitor))
+            lists: used.isEmpty ? [] : [Surroundings.List("Exchanges to tail", used, ExchangeRows.columns)])
     }
 
     /// The routing keys of the listed messages, and the traffic of the exchange or the stream.

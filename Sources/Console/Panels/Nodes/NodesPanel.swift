@@ -39,8 +39,12 @@ struct NodesPanel: Panel {
         return Preview(detail: detail(ref, state), charts: [TimeChart(series)], aside: NodeLinksView.aside(state))
     }
 
+    static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings {
+        .queues("Queues led by \(ref.name)", state) { ($0.leader ?? $0.node) == ref.id.name }
+    }
+
     private static func memory(of node: String, titled title: String, _ monitor: MonitorState) -> TimeChart.Series {
-        TimeChart.Series(title, .meter, monitor.history.object(.node(node)), at: \.time, \.level, Figures.octets)
+        TimeChart.Series(title, .meter, monitor.history.object(.node(node)), at: \.time, \.level, .bytes)
     }
 }
 

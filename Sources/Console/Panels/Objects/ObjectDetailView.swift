@@ -15,12 +15,13 @@ enum ObjectDetailView {
             words.draw(in: TitledBox.inside(whole), &canvas)
             return
         }
-        let charts = ref.panel.type.charts(ref, state.monitor)
+        var charts = ref.panel.type.charts(ref, state.monitor)
         var area = whole.top(boxHeight(detail, hasCharts: !charts.isEmpty, canvas.size))
-        if charts.isEmpty {
+        if charts.isEmpty || (state.isTall && whole.rows - area.rows > TimeChart.maxRows(of: charts)) {
             area = Surroundings.fill(whole, under: neededRows(detail, in: whole.size), state, &canvas) {
-                ref.panel.type.surroundings(ref, state)
+                ref.panel.type.surroundings(ref, state).with(charts)
             }
+            charts = []
         }
         let inside = TitledBox.inside(area)
         let count = detail.columnCount(width: inside.columns)

@@ -37,13 +37,14 @@ struct Preview {
         let detailRows = shown.columns(width: width - 4, maxRows: rest.rows).map(\.count).max() ?? 0
         let gap = sentence.isEmpty || detailRows == 0 ? 0 : 1
         let needed = 2 + sentence.count + gap + detailRows
-        if charts.isEmpty {
+        var charts = charts.filter(\.hasValues)
+        if state.isTall, rest.rows - max(minRows, needed) > TimeChart.maxRows(of: charts) {
             rest = Surroundings.fill(rest, under: max(minRows, 3, needed), state, &canvas) {
-                ref.panel.type.surroundings(ref, state)
+                ref.panel.type.surroundings(ref, state).with(charts)
             }
+            charts = []
         }
         // Charts take what the lines leave, and from a long detail half of the area, or a quarter of a tall one.
-        let charts = charts.filter(\.hasValues)
         let most = state.isTall ? rest.rows - max(TimeChart.minRows, rest.rows / 4) : rest.rows / 2
         var height = max(minRows, 3, 2 + sentence.count, min(needed, most))
         if charts.isEmpty || rest.rows - height < TimeChart.minRows { height = rest.rows }

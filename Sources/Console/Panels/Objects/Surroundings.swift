@@ -2,7 +2,8 @@ import ManagementModel
 import Monitor
 import Terminal
 
-/// What a tall screen shows in the rows that a detail does not need: tables of related objects, and then charts.
+/// What a tall screen shows in the rows that a detail does not need: the object's charts, tables of related objects,
+/// and then the totals of the broker.
 struct Surroundings {
     /// Objects in a box, with the columns of their own panel.
     struct List {
@@ -45,6 +46,20 @@ struct Surroundings {
     var lists: [List] = []
     var charts: [TimeChart] = []
 
+    /// The loaded queues that pass a test, as the only table; no table if no queue passes.
+    static func queues(_ title: String, _ state: ConsoleState, where passes: (QueueInfo) -> Bool = { _ in true })
+        -> Self
+    {
+        let loaded = state.monitor.queues.value?.items ?? []
+        let scope = state.monitor.hasCheckedAllQueues ? "" : " among \(Figures.exact(loaded.count)) loaded"
+        let queues = loaded.filter(passes)
+        guard !queues.isEmpty else { return Self() }
+        return Self(lists: [List(title + scope, queues, QueueRows.columns) { QueueRow(listed: $0, state) }])
+    }
+
+    /// The same, with the charts of the object first.
+    func with(_ own: [TimeChart]) -> Self { Self(lists: lists, charts: own + charts) }
+
     /// Fewer spare rows stay with the detail.
     private static let minRows = 6
 
@@ -55,7 +70,9 @@ struct Surroundings {
     ) -> Rect {
         guard state.isTall, area.rows - needed >= minRows else { return area }
         let surroundings = make()
-        var (lists, spare): ([(list: List, rows: Int)], Int) = ([], area.rows - needed)
+        let own = surroundings.charts.filter(\.hasValues)
+        var ownRows = min(area.rows - needed, TimeChart.maxRows(of: own))
+        var (lists, spare): ([(list: List, rows: Int)], Int) = ([], area.rows - needed - ownRows)
         for (place, list) in surroundings.lists.enumerated() {
             // A long list leaves the later ones their share.
             let later = surroundings.lists.dropFirst(place + 1)
@@ -65,29 +82,31 @@ struct Surroundings {
             lists.append((list, rows))
             spare -= rows
         }
-        let charts = spare >= TimeChart.minRows ? surroundings.charts.filter(\.hasValues) : []
-        let box = area.top(needed + (charts.isEmpty ? spare : 0))
+        let totals = spare >= minRows ? TimeChart.totals(state.monitor).filter(\.hasValues) : []
+        if totals.isEmpty, !own.isEmpty { (ownRows, spare) = (ownRows + spare, 0) }
+        let box = area.top(needed + (totals.isEmpty ? spare : 0))
         var rest = area.below(box.rows)
+        TimeChart.draw(own, state, in: rest.top(ownRows), &canvas)
+        rest = rest.below(ownRows)
         for (list, rows) in lists {
             list.draw(in: rest.top(rows), isOld: state.showsOldFigures, &canvas)
             rest = rest.below(rows)
         }
-        TimeChart.draw(charts, state, in: rest, &canvas)
+        TimeChart.draw(totals, state, in: rest, &canvas)
         return box
     }
 }
 
 extension TimeChart {
-    /// The totals of the broker, for objects without charts of their own.
-    static func totals(_ monitor: MonitorState) -> [TimeChart] {
+    fileprivate static func totals(_ monitor: MonitorState) -> [TimeChart] {
         let points = monitor.history.overview
         return [
             TimeChart([
                 Series("All messages in", .publish, points, at: \.time, \.publish),
                 Series("All messages out", .deliver, points, at: \.time, \.deliver),
             ]),
-            TimeChart([Series("All ready", .depth, points, at: \.time, \.ready, Figures.whole)]),
-            TimeChart([Series("All unacked", .unacked, points, at: \.time, \.unacknowledged, Figures.whole)]),
+            TimeChart([Series("All ready", .depth, points, at: \.time, \.ready, .count)]),
+            TimeChart([Series("All unacked", .unacked, points, at: \.time, \.unacknowledged, .count)]),
         ]
     }
 }

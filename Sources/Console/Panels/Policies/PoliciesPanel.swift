@@ -36,7 +36,7 @@ struct PoliciesPanel: Panel {
     /// The figures of the queues under a policy and of those under none, if all queues are loaded.
     static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings {
         let monitor = state.monitor
-        var surroundings = Surroundings(charts: TimeChart.totals(monitor))
+        var surroundings = Surroundings()
         guard monitor.hasCheckedAllQueues, let policy = monitor.policies.value?.first(where: { $0.ref == ref })
         else { return surroundings }
         let queues = (monitor.queues.value?.items ?? []).filter { $0.vhost === policy.vhost }

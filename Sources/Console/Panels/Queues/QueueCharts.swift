@@ -9,11 +9,11 @@ enum QueueCharts {
             TimeChart(
                 subject: .queue(ref.id),
                 [
-                    TimeChart.Series("Ready", .depth, points, at: \.time, \.ready, Figures.whole)
+                    TimeChart.Series("Ready", .depth, points, at: \.time, \.ready, .count)
                 ]),
             TimeChart(
                 [
-                    TimeChart.Series("Unacked", .unacked, points, at: \.time, \.unacknowledged, Figures.whole)
+                    TimeChart.Series("Unacked", .unacked, points, at: \.time, \.unacknowledged, .count)
                 ]),
             TimeChart(
                 [

@@ -63,6 +63,11 @@ struct QueuesPanel: Panel {
 
     static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] { QueueCharts.all(ref, monitor) }
 
+    /// The list of queues is this panel already.
+    static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings {
+        Surroundings()
+    }
+
     static func detailHeight(_ state: ConsoleState) -> Int { QueueDetailView.paneRows(state) }
 
     static func drawDetail(_ ref: ObjectRef, _ state: ConsoleState, _ canvas: inout Canvas) {

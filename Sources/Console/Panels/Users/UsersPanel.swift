@@ -45,7 +45,7 @@ struct UsersPanel: Panel {
             (channels.value?.items ?? []).filter { $0.user === name }, ChannelRows.columns,
             empty: channels.absence
                 ?? (state.monitor.areStatisticsOff ? "Unknown: statistics are off." : "None is open."))
-        return Surroundings(lists: [own], charts: TimeChart.totals(state.monitor))
+        return Surroundings(lists: [own])
     }
 }
 

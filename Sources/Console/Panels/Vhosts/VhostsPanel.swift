@@ -16,6 +16,10 @@ struct VhostsPanel: Panel {
         unlisted: { _ in nil },
         rows: { vhosts, _ in vhosts.map(row) })
 
+    static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings {
+        .queues("Queues in \(ref.id.name)", state) { $0.vhost === ref.id.name }
+    }
+
     static func detail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDetail? {
         guard let vhost = state.monitor.vhost(named: ref.id.name) else { return nil }
         var detail = ObjectDetail()
