@@ -127,7 +127,7 @@ struct EveryActionTests {
         try terminal.press("x")
         try await terminal.wait(forText: "loses 1 channel")
         try await terminal.confirm("Close")
-        try await terminal.wait(forText: "close 127.0.0.1:")
+        try await terminal.wait(forText: "close Pika 127.0.0.1:")
         try await Clients.wait(for: "inbox", ready: 2, at: uri)
         consumer.kill()
     }

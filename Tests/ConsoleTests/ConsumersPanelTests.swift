@@ -70,7 +70,7 @@ struct ConsumersPanelTests {
         #expect(state.list.opened == .queue(QueueID(vhost: "/", name: "orders.eu")))
         _ = state.press([.escape, "x"])
         guard let dialog = state.dialog as? ConfirmDialog else { throw Failure.noDialog }
-        #expect(dialog.mutation == .closeConnection(Fixture.peer, reason: "closed by hand"))
+        #expect(dialog.mutation == .closeConnection(Fixture.peer, of: "order-taker", reason: "closed by hand"))
     }
 
     private enum Failure: Error { case noDialog }

@@ -211,11 +211,11 @@ func tree() throws {
     let tree = state.lines[3...].prefix { !$0.hasPrefix("╰") }.map { $0.drop { $0 == " " || $0 == ">" } }
     #expect(
         tree.prefix(6).joined(separator: "\n") == """
-            audit (fanout)
-            ├─ → queue audit.tx
-            └─ → orders (topic)
-            ├─ # → audit (fanout) ↺
-            └─ *.eu.# → queue orders.eu
+            audit (fanout)  gets 12/s
+            ├─ → queue audit.tx  gets 88/s
+            └─ → orders (topic)  gets 820/s
+            ├─ # → audit (fanout)  gets 12/s ↺
+            └─ *.eu.# → queue orders.eu  gets 820/s
 
             """)
     _ = state.press(["j", .enter])
@@ -224,6 +224,13 @@ func tree() throws {
     #expect(state.keyScope == .detail(.exchanges))
     _ = state.press([.escape])
     #expect(state.keyScope == .panel(.exchanges))
+}
+
+@Test("/ on the overview opens the panel of the focused box, and filters there")
+func filteringFromOverview() throws {
+    var state = try Fixture.console(panel: .overview)
+    _ = state.press(["/", "m", "a", "i", "l", .enter])
+    #expect(state.panel == .queues && state.queues.rows.map(\.ref.name) == ["mail"])
 }
 
 @Test(", and . go back and forward in time, changes are barred there, and z is now again")

@@ -199,7 +199,7 @@ struct ActionCheck {
         case .deleteQueue: #expect(mutation == .deleteQueue(queue, ifEmpty: false, ifUnused: false))
         case .deleteExchange: #expect(mutation == .deleteExchange(ObjectID(vhost: "/", name: "audit")))
         case .clearPolicy: #expect(mutation == .clearPolicy(ObjectID(vhost: "/", name: "mirrored")))
-        default: #expect(mutation == .closeConnection(Fixture.peer, reason: "closed by hand"))
+        default: #expect(mutation == .closeConnection(Fixture.peer, of: "order-taker", reason: "closed by hand"))
         }
         guard state.dialog is ConfirmDialog else {
             Issue.record("no confirmation for \(action)")

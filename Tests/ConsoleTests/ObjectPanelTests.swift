@@ -255,7 +255,7 @@ func closing() throws {
         Issue.record("nothing was read again")
         return
     }
-    #expect(mutation == .closeConnection(Fixture.peer, reason: "closed by hand"))
+    #expect(mutation == .closeConnection(Fixture.peer, of: "order-taker", reason: "closed by hand"))
     _ = state.update(.reread(ticket, .success(.closing(Fixture.connections[0]))), at: state.now)
     #expect(state.lines.contains { $0.contains("order-taker (user orders) loses 2 channels") })
     #expect(performed(state.press([.tab, .enter])) == mutation)

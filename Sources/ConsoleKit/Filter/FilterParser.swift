@@ -112,9 +112,10 @@ struct FilterParser {
                 expected: "one of \(fieldNames), or quotes around a text with '\(written)'")
         }
         guard let place = fields.firstIndex(where: { $0.names.contains(name.lowercased()) }) else {
+            let known = Spelling.nearest(to: name, among: fields.flatMap(\.names)) ?? "one of \(fieldNames)"
             throw FilterError(
                 column: start, problem: "there is no field '\(name)'",
-                expected: "one of \(fieldNames), or quotes around a text with '\(written)'")
+                expected: "\(known), or quotes around a text with '\(written)'")
         }
         let kind = fields[place].kind
         // Every operator found above is a `FilterComparison`, so this fails only if the field has no order.

@@ -17,12 +17,14 @@ extension Table {
     func widgetColumns(width: Int) -> [TableWidget.Column] {
         let order = order
         var widths = widthsWithWords(width: width)
+        var indented: [Int] = []
         if longestCells != nil {
             makeRoomForWholeTitles(&widths, width: width)
-            shareSpareRoom(&widths, width: width)
+            indented = shareSpareRoom(&widths, width: width)
         }
         var result = widgetColumns(widths, width: width, isNameFlexible: longestCells == nil)
-        for place in result.indices where wholeTitleWidth(order[place]) <= widths[place] {
+        for place in indented { result[place].indent = 1 }
+        for place in result.indices where wholeTitleWidth(order[place]) <= widths[place] - result[place].indent {
             result[place].title = columns[order[place]].wholeTitle
         }
         return result
@@ -114,7 +116,8 @@ extension Table {
         }
     }
 
-    private func shareSpareRoom(_ widths: inout [Int], width: Int) {
+    /// Returns the columns that got a blank at their left: a text that follows a figure would read as one with it.
+    private func shareSpareRoom(_ widths: inout [Int], width: Int) -> [Int] {
         let (order, shown) = (order, places(widths, width: width))
         var spare = max(0, spare(widths, shown, width: width))
         /// The smallest lack first, so that one very long text does not take everything.
@@ -128,8 +131,13 @@ extension Table {
             }
         }
         widen { column, longest, _ in column.isName ? longest : 0 }
+        let indented = zip(shown, shown.dropFirst())
+            .filter { columns[order[$0]].alignsRight && !columns[order[$1]].alignsRight }.prefix(spare).map(\.1)
+        spare -= indented.count
         widen { _, longest, _ in longest }
         widen { column, _, _ in column.layout.isChart ? Self.maxChartWidth : 0 }
         widen { _, _, own in own + Self.maxPadding }
+        for place in indented { widths[place] += 1 }
+        return indented
     }
 }

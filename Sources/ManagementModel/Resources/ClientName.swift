@@ -24,12 +24,18 @@ extension ConnectionInfo {
     public var client: ClientName { ClientName(properties: clientProperties) }
 
     /// The client's address and port.
-    public var address: String? { peerHost.flatMap { host in peerPort.map { "\(host):\($0)" } } }
+    public var address: String? { authority(peerHost, peerPort) }
 }
 
 extension ChannelDetails {
     /// The client's address and port.
-    public var address: String? { peerHost.flatMap { host in peerPort.map { "\(host):\($0)" } } }
+    public var address: String? { authority(peerHost, peerPort) }
+}
+
+/// An IPv6 address stands in brackets (RFC 3986 §3.2.2).
+private func authority(_ host: String?, _ port: Int?) -> String? {
+    guard let host, let port else { return nil }
+    return host.contains(":") && host.first != "[" ? "[\(host)]:\(port)" : "\(host):\(port)"
 }
 
 extension ChannelInfo {

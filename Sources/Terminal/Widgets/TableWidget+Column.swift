@@ -27,6 +27,8 @@ extension TableWidget {
         public var priority: Int
         /// Whether it stays in place when the others are scrolled sideways.
         public var isPinned: Bool
+        /// How many cells at the left of its width stay blank.
+        public var indent = 0
 
         /// A column. Align numbers to the right; give names a flexible width.
         public init(

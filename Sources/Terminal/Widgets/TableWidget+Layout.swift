@@ -45,7 +45,8 @@ extension TableWidget {
                 spare -= share
                 flexible -= 1
             }
-            places.append(Layout.Place(index: index, column: pen, width: min(extent, max(width - pen, 0))))
+            let start = pen + min(max(0, columns[index].indent), extent)
+            places.append(Layout.Place(index: index, column: start, width: max(0, min(pen + extent, width) - start)))
             pen += extent + 1
         }
         return Layout(places: places, dropped: columns.count - shown.count - skipped)

@@ -65,7 +65,8 @@ func quotes() throws {
     arguments: [
         ("!", 2, "nothing to look for", "a text, ~regex or a field"),
         ("mail \"a b", 6, "the quote is not closed", "a second \""),
-        ("x redy>5", 3, "there is no field 'redy'", "one of name, vhost,"),
+        ("x redy>5", 3, "there is no field 'redy'", "ready, or quotes"),
+        ("colour=red", 1, "there is no field 'colour'", "one of name, vhost,"),
         (">5", 1, "no field before '>'", "one of name, vhost,"),
         ("!=5", 2, "no field before '='", "one of name"),
         ("ready>", 7, "no value", "a number such as 1000, 10k or 2M"),
@@ -162,7 +163,7 @@ func filterErrorInThePanel() throws {
         Issue.record("the filter has closed")
         return
     }
-    #expect(state.lines[2].contains("column 1: there is no field 'redy'; expected one of name, vhost"))
+    #expect(state.lines[2].contains("column 1: there is no field 'redy'; expected ready, or"))
     #expect(state.lines.suffix(6).contains { $0.contains("quotes") }, "the end of the error, above the footer")
 
     #expect(state.queues.rows.count == 9 && state.queues.filter.isEmpty)

@@ -51,7 +51,9 @@ struct ChannelsPanel: Panel {
 
     static func client(_ ref: ObjectRef, _ monitor: MonitorState) -> Client? {
         let channel = monitor.channels.value?.items.first { $0.name == ref.id.name } ?? ChannelInfo(name: ref.id.name)
-        return channel.connectionName.map { Client(connection: $0, user: channel.user) }
+        return channel.connectionName.map {
+            Client(connection: $0, user: channel.user, title: channel.connectionDetails?.clientTitle)
+        }
     }
 }
 

@@ -8,6 +8,15 @@ struct Client: Sendable {
     let connection: String
     /// Its user; nil if that is unknown.
     let user: String?
+    /// What the panels call it; nil if that is unknown.
+    let title: String?
+}
+
+extension Client {
+    init?(_ details: ChannelDetails) {
+        guard let name = details.connectionName else { return nil }
+        self.init(connection: name, user: details.user, title: details.clientTitle)
+    }
 }
 
 extension Action {
@@ -18,7 +27,9 @@ extension Action {
         group: .change, isDangerous: true, needsSelection: true, needs: [.closableConnection], footerRank: 2,
         naming: .target,
         run: { state in
-            state.act(on: state.targetClient) { $0.confirm(.closeConnection($1.connection, reason: "closed by hand")) }
+            state.act(on: state.targetClient) {
+                $0.confirm(.closeConnection($1.connection, of: $1.title, reason: "closed by hand"))
+            }
         })
 }
 
@@ -37,9 +48,9 @@ extension ConsoleState {
 
 extension Mutation {
     /// Closes a client's connection by its name.
-    static func closeConnection(_ name: String, reason: String) -> Mutation {
+    static func closeConnection(_ name: String, of client: String? = nil, reason: String) -> Mutation {
         Mutation(
-            words: Words(verb: "close", inProgress: "Closing", noun: "connection", title: name),
+            words: Words(verb: "close", inProgress: "Closing", noun: "connection", title: client ?? name),
             target: ObjectID(vhost: "", name: name),
             logged: ["reason": .string(reason)],
             readBlastRadius: { endpoint throws(EndpointError) in

@@ -45,7 +45,8 @@ struct ConnectionsPanel: Panel {
     }
 
     static func client(_ ref: ObjectRef, _ monitor: MonitorState) -> Client? {
-        Client(connection: ref.id.name, user: monitor.connections.value?.items.first { $0.name == ref.id.name }?.user)
+        let listed = monitor.connections.value?.items.first { $0.name == ref.id.name }
+        return Client(connection: ref.id.name, user: listed?.user, title: listed?.title)
     }
 }
 

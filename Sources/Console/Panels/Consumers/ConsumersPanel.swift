@@ -43,7 +43,7 @@ struct ConsumersPanel: Panel {
 
     static func client(_ ref: ObjectRef, _ monitor: MonitorState) -> Client? {
         let details = consumer(ref, monitor)?.info.channelDetails
-        return details?.connectionName.map { Client(connection: $0, user: details?.user) }
+        return details.flatMap(Client.init)
     }
 }
 

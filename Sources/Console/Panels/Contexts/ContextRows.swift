@@ -89,7 +89,7 @@ enum ContextRows {
         let enter = line.isShown ? "The console is on it." : "\(state.keyName(of: .open)) switches to it."
         let text =
             switch health {
-            case .ok: "no node is down, no alarm. \(enter)"
+            case .ok: "no node is down, no alarm; its queues are not checked here. \(enter)"
             case .answers: "the state of its nodes is unknown; this user may lack the tag 'monitoring'. \(enter)"
             case .waiting: "waiting for its login and its first answer."
             case .slow: "its figures are overdue. A broker that answers slowly is asked less often."

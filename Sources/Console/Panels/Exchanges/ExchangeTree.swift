@@ -9,17 +9,21 @@ struct ExchangeTree {
 
     private let types: [ObjectID: String]
     private let bindings: [ObjectID: [BindingInfo]]
+    /// All that an exchange or a queue receives per second. No broker counts the messages of one binding.
+    private var rates: [ObjectRef: Double] = [:]
     private(set) var lines: [ObjectDetail.Line] = []
     /// Whether there was more than ``lineLimit`` lines.
     private(set) var isCut = false
 
     /// Creates the tree from one exchange, or from every exchange without a binding to it. Exchanges that are bound to
     /// each other in a circle are at the top too, once.
-    init(_ exchanges: [ExchangeInfo], _ all: [BindingInfo], from root: ObjectID?) {
+    init(_ exchanges: [ExchangeInfo], _ all: [BindingInfo], queues: [QueueInfo], from root: ObjectID?) {
         types = Dictionary(exchanges.map { ($0.id, $0.type ?? "") }, uniquingKeysWith: { first, _ in first })
         let named = all.filter { !$0.source.isEmpty }
         bindings = Dictionary(grouping: named) { ObjectID(vhost: $0.vhost, name: $0.source) }
             .mapValues { $0.sorted { ($0.routingKey, $0.destination) < ($1.routingKey, $1.destination) } }
+        for exchange in exchanges { rates[.exchange(exchange.id)] = exchange.publishIn?.rate }
+        for queue in queues { rates[.queue(queue.id)] = queue.rate(\.publish) }
         if let root {
             grow(root)
             return
@@ -43,7 +47,11 @@ struct ExchangeTree {
 
     private func title(_ id: ObjectID) -> String {
         let type = types[id].map { " (\($0))" } ?? ""
-        return "\(ObjectRef.exchange(id).name)\(type)"
+        return "\(ObjectRef.exchange(id).name)\(type)" + rate(.exchange(id))
+    }
+
+    private func rate(_ ref: ObjectRef) -> String {
+        rates[ref].flatMap { $0 > 0 ? "  gets \(Figures.rate($0))/s" : nil } ?? ""
     }
 
     private mutating func add(_ line: ObjectDetail.Line) {
@@ -67,7 +75,7 @@ struct ExchangeTree {
             let next = ObjectID(vhost: binding.vhost, name: binding.destination)
             let isExchange = binding.destinationType == .exchange
             let isCircle = isExchange && above.contains(next)
-            let name = isExchange ? title(next) : "queue \(binding.destination)"
+            let name = isExchange ? title(next) : "queue \(binding.destination)" + rate(.queue(next))
             add(
                 .row(
                     "\(indent)\(isLast ? "└─" : "├─") \(key)\(arguments)→ \(name)\(isCircle ? " ↺" : "")",
@@ -81,9 +89,9 @@ struct ExchangeTree {
 
 extension ObjectDetail {
     /// The tree from an exchange, or of all exchanges.
-    init(treeFrom root: ObjectID?, _ exchanges: [ExchangeInfo], _ bindings: [BindingInfo]) {
+    init(treeFrom root: ObjectID?, _ exchanges: [ExchangeInfo], _ bindings: [BindingInfo], queues: [QueueInfo]) {
         self.init()
-        let tree = ExchangeTree(exchanges, bindings, from: root)
+        let tree = ExchangeTree(exchanges, bindings, queues: queues, from: root)
         lines = tree.lines
         needsWholeWidth = true
         if lines.isEmpty { lines = [.row("there are no bindings", .dim, nil)] }

@@ -26,7 +26,8 @@ struct ExchangesPanel: Panel {
                     .row(state.monitor.detail.error?.message ?? "Loading the bindings …", .dim, nil)
                 ])
             }
-            return ObjectDetail(treeFrom: ref.root, exchanges, detail.outgoing)
+            return ObjectDetail(
+                treeFrom: ref.root, exchanges, detail.outgoing, queues: state.monitor.queues.value?.items ?? [])
         }
         return exchanges?.first { $0.id == ref.id }.map { ObjectDetail($0, detail) }
     }

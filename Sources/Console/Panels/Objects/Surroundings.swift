@@ -70,8 +70,11 @@ struct Surroundings {
     ) -> Rect {
         guard state.isTall, area.rows - needed >= minRows else { return area }
         let surroundings = make()
-        let own = surroundings.charts.filter(\.hasValues)
-        var ownRows = min(area.rows - needed, TimeChart.maxRows(of: own))
+        let filled = surroundings.charts.filter(\.hasValues)
+        // Charts without figures say so in few rows, as on a small screen.
+        let own = filled.isEmpty ? surroundings.charts : filled
+        let wanted = filled.isEmpty && !own.isEmpty ? TimeChart.minRows : TimeChart.maxRows(of: own)
+        var ownRows = min(area.rows - needed, wanted)
         var (lists, spare): ([(list: List, rows: Int)], Int) = ([], area.rows - needed - ownRows)
         for (place, list) in surroundings.lists.enumerated() {
             // A long list leaves the later ones their share.
@@ -83,7 +86,7 @@ struct Surroundings {
             spare -= rows
         }
         let totals = spare >= minRows ? TimeChart.totals(state.monitor).filter(\.hasValues) : []
-        if totals.isEmpty, !own.isEmpty { (ownRows, spare) = (ownRows + spare, 0) }
+        if totals.isEmpty, !filled.isEmpty { (ownRows, spare) = (ownRows + spare, 0) }
         let box = area.top(needed + (totals.isEmpty ? spare : 0))
         var rest = area.below(box.rows)
         TimeChart.draw(own, state, in: rest.top(ownRows), &canvas)

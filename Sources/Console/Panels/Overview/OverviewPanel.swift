@@ -14,7 +14,7 @@ struct OverviewPanel: Panel {
     static let hides = HiddenObjects.otherUsers
     static let vhostPanel: PanelID? = .queues
     static let actions = PanelActions(
-        list: [.nextBox, .previousBox, .chartSpan, .declareQueue, .undo] + rowActions.map(\.0))
+        list: [.nextBox, .previousBox, .chartSpan, .declareQueue, .filter, .undo] + rowActions.map(\.0))
 
     /// The actions on the selected row, each with the panels whose objects it takes.
     private static let rowActions: [(Action, [PanelID])] = [
@@ -89,7 +89,7 @@ struct OverviewPanel: Panel {
         let queue = (loaded + (monitor.counted?.offPage ?? [])).first { $0.id == ref.id }
         let consumers = queue.flatMap { $0.consumerDetails ?? monitor[.wiring].value?.consumers(of: $0) }
         let details = consumers?.first { $0.active != false && $0.ackRequired != false }?.channelDetails
-        return details?.connectionName.map { Client(connection: $0, user: details?.user) }
+        return details.flatMap(Client.init)
     }
 
     /// The queues that a broker with many of them is asked for one by one.
@@ -150,6 +150,12 @@ struct OverviewPanel: Panel {
             state[Self.self].select(targets[min(max(0, here + step), targets.count - 1)], in: box)
             state.selectedAt = state.now
             return []
+        }
+        // The boxes show too few rows to filter them, so their panel does that.
+        if action == .filter {
+            let panel = box.panel.flatMap { $0.listing == nil ? nil : $0 } ?? .queues
+            state[panel].opened = nil
+            return state.show(panel, by: .intoObject) + state.perform(.filter)
         }
         // The row stays selected while the user works with it.
         if action.needsSelection { state[Self.self].select(ref, in: box) }
