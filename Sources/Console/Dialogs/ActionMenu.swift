@@ -6,8 +6,6 @@ struct ActionMenu: Dialog {
     let title: String
     let actions: [Action]
     var cursor = 0
-    /// Whether each line begins with the name of its command.
-    var showsNames = false
 
     let hints: [KeyHint] = [("↑↓", "choose"), ("enter", "run"), ("esc", "cancel")]
 
@@ -30,7 +28,7 @@ struct ActionMenu: Dialog {
         let shown = PanelID.all.filter { !hidden.contains($0) }
         let panels = shown.filter { $0.key == nil } + shown.filter { $0.key != nil }
         let cursor = state.panel.key == nil ? panels.firstIndex(of: state.panel) : nil
-        return ActionMenu(title: "Panels", actions: panels.map(Action.show), cursor: cursor ?? 0, showsNames: true)
+        return ActionMenu(title: "Panels", actions: panels.map(Action.show), cursor: cursor ?? 0)
     }
 
     func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
@@ -43,7 +41,7 @@ struct ActionMenu: Dialog {
             default: (key == "a" ? .down : key).move(cursor, inMenuOf: actions.count)
             }
         if let place {
-            state.dialog = ActionMenu(title: title, actions: actions, cursor: place, showsNames: showsNames)
+            state.dialog = ActionMenu(title: title, actions: actions, cursor: place)
         } else if key.closesMenu {
             state.closeDialog()
         } else if let action = key == .enter ? actions[cursor] : state.settings.keys.action(for: key, among: actions) {
@@ -53,15 +51,18 @@ struct ActionMenu: Dialog {
     }
 
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
-        let keys = actions.map(state.keyName)
+        let keys = actions.map { action in
+            let key = state.keyName(of: action)
+            // The key of a tab does not say which panel it opens.
+            let isTab = PanelID.all.contains { $0.name == action.name } && !key.hasPrefix(":")
+            return isTab ? "\(key) \(action.name)" : key
+        }
         let width = keys.map(TextWidth.of).max() ?? 0
-        let nameWidth = showsNames ? actions.widest(\.name) + 2 : 0
         let lines = actions.enumerated().map { place, action in
             let reason = state.refusal(of: action)
-            let name = showsNames ? TextWidth.padRight(action.name, nameWidth) : reason.map { _ in action.label + ": " }
             return DialogLine.choice(
                 TextWidth.padRight(keys[place], width + 1),
-                (name ?? "") + (reason ?? action.description), isFocused: place == cursor,
+                reason.map { "\(action.label): \($0)" } ?? action.description, isFocused: place == cursor,
                 isGrey: reason != nil)
         }
         canvas.putDialog(title, lines)
