@@ -68,6 +68,8 @@ let package = Package(
         // Leaves: they import only the C libraries.
         .systemLibrary(name: "CNcurses"),
         .systemLibrary(name: "CMalloc"),
+        // Recordings are gzip files, which zlib can write in pieces and read up to a cut.
+        .systemLibrary(name: "CZlib"),
         .target(name: "Bytes", swiftSettings: settings),
         .target(name: "AMQP", dependencies: ["Bytes"], swiftSettings: settings),
         // CRC-32C by the processor's instruction, which Swift has no way to ask for.
@@ -185,7 +187,7 @@ let package = Package(
         .target(
             name: "Console",
             dependencies: [
-                "Audit", "Config", "ConsoleKit", "Monitor", "Terminal", "ManagementModel", "Pattern", "POSIX",
+                "Audit", "Config", "ConsoleKit", "CZlib", "Monitor", "Terminal", "ManagementModel", "Pattern", "POSIX",
                 "DrillModel", "MessagesModel", "Policy",
                 .product(name: "Yams", package: "Yams"),
             ],

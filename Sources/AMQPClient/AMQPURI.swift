@@ -103,5 +103,5 @@ public struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Host and port, without credentials.
-    public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+    public var description: String { HostName(host).authority(port: port) }
 }

@@ -1,25 +1,75 @@
 public import ManagementModel
 
-/// A probe that publishes to a canary queue with publisher confirms, to measure outages of a broker that does not
-/// record confirms itself. The monitor contains no AMQP client, so its caller provides the probe.
+/// Measures what clients feel: publishes numbered messages through each node into small queues of its own, and consumes
+/// them. The monitor contains no AMQP client, so its caller provides the probe.
 public protocol ConfirmProbing: Sendable {
-    /// Declares the durable quorum queue, publishes small messages until the task is cancelled, then deletes the queue.
-    /// If the connection ends, the probe reconnects, to another address if there is one. Returns after the queue was
-    /// deleted, or if the probe could not start.
-    func run(_ queue: QueueID, report: @escaping @Sendable (ProbeReport) -> Void) async
+    /// Runs until the task is cancelled, and then deletes its queues. The last report says that it has ended.
+    ///
+    /// - Parameters:
+    ///   - name: The vhost of the queues, and the beginning of their names.
+    ///   - origin: Time 0 of the reports.
+    func run(_ name: QueueID, origin: ContinuousClock.Instant, report: @escaping @Sendable (ProbeReading) -> Void) async
 }
 
-/// A report of a probe.
-public enum ProbeReport: Hashable, Sendable {
-    /// The prefix of canary queue names.
-    public static let canaryPrefix = "warren.canary."
+/// What a probe has measured. Times are milliseconds.
+public struct ProbeReading: Hashable, Sendable, Codable {
+    /// The names of all probes begin so.
+    public static let prefix = "warren.probe."
+    /// The time between two messages from one node to one queue.
+    public static let interval = Duration.milliseconds(100)
+    /// After this time without a consumer the broker deletes the queues of a probe that was killed.
+    public static let expiry = Duration.seconds(300)
 
-    /// It publishes, through this address.
-    case publishing(through: String)
-    /// A message was confirmed at this time.
-    case confirmed(at: ContinuousClock.Instant)
-    /// Its connection ended for this reason; the probe tries to reconnect.
-    case interrupted(String)
-    /// The probe has given up for this reason.
-    case failed(String)
+    /// The time from one confirm to the next, if that is longer than three times the ``interval``.
+    public struct Outage: Hashable, Sendable, Codable {
+        /// The last confirm before.
+        public var from: Double
+        /// The first confirm after; nil while none has come.
+        public var to: Double?
+
+        /// An outage.
+        public init(from: Double, to: Double? = nil) { (self.from, self.to) = (from, to) }
+    }
+
+    /// A node through which the probe publishes, or one of its queues.
+    public struct Line: Hashable, Sendable, Codable {
+        /// The name of the queue or the node. Of a node whose name is not known, the AMQP address.
+        public var name: String
+        /// Oldest first. For a node, when one of the queues gave no confirm through it. For a queue, when it gave none
+        /// through any node.
+        public var outages: [Outage]
+        /// Why the probe has no connection to a node.
+        public var trouble: String?
+
+        /// A line.
+        public init(name: String, outages: [Outage] = [], trouble: String? = nil) {
+            (self.name, self.outages, self.trouble) = (name, outages, trouble)
+        }
+    }
+
+    /// The vhost of the queues, and the beginning of their names.
+    public var name: QueueID
+    /// When it began to publish.
+    public var start: Double
+    /// The time of this reading.
+    public var end: Double
+    /// Empty until the queues are declared.
+    public var nodes: [Line] = []
+    /// One for each node, in the same order.
+    public var queues: [Line] = []
+    /// Messages that were confirmed.
+    public var confirmed = 0
+    /// Confirmed messages that have not arrived, although every node has worked for ten seconds since.
+    public var lost = 0
+    /// Confirmed messages that are overdue, but may still come: a node that is away may hold them.
+    public var awaited = 0
+    /// Deliveries of a message that was delivered before.
+    public var duplicated = 0
+    /// Whether the probe publishes no more.
+    public var hasEnded = false
+    /// Why it could not begin, or could not delete its queues.
+    public var failure: String?
+
+    /// The reading of a probe that has measured nothing yet.
+    public init(_ name: QueueID, at time: Double) { (self.name, start, end) = (name, time, time) }
 }

@@ -40,7 +40,7 @@ extension RemoteEndpoint: FaultInjecting, TimelineRecording {
         } catch {
             switch error {
             case .unreachable, .noManagement, .timedOut, .unauthorized, .cancelled, .throttled: throw error
-            case .notFound, .refused, .notBegun, .forbidden, .server, .malformed: return error
+            case .notFound, .refused, .notBegun, .forbidden, .server, .malformed, .notRecorded: return error
             }
         }
     }

@@ -19,6 +19,7 @@ public final class RemoteEndpoint: Inspecting, Administering {
     public let address: String
     let transport: Transport
     let scraper: MetricsScraper
+    let links: NodeLinks
     let recent = Mutex(Recent())
     private let known = Mutex<EndpointCapabilities?>(nil)
     let clients = ClientDirectory()
@@ -43,6 +44,7 @@ public final class RemoteEndpoint: Inspecting, Administering {
         do { proxy = try proxies.proxy(for: url.hostName, isEncrypted: url.isEncrypted) } catch { throw .proxy(error) }
         transport = Transport(url, credentials: credentials, limits: limits, tls: tls, proxy: proxy)
         scraper = MetricsScraper(metrics, management: url, tls: tls, proxies: proxies)
+        links = NodeLinks(url, credentials: credentials, tls: tls, proxy: proxy, proxies: proxies)
     }
 
     /// The proxy that the requests take; nil if they take none.
@@ -51,6 +53,7 @@ public final class RemoteEndpoint: Inspecting, Administering {
     /// Ends all requests and closes the connections. The endpoint cannot be used afterwards.
     public func shutdown() async {
         scraper.close()
+        links.close()
         transport.shutdown()
     }
 
@@ -98,8 +101,8 @@ public final class RemoteEndpoint: Inspecting, Administering {
     public func overview() async throws(EndpointError) -> Overview {
         var overview: Overview = try await get("/api/overview", "the overview", tag: "management")
         recent.withLock { $0.overview = overview }
+        links.learn(overview)
         countReturnsAsDrops(in: &overview.messageStats)
-
         return overview
     }
 

@@ -33,11 +33,30 @@ package struct AMQPAddresses: Sendable {
     /// The addresses that the user gave, or else that of the first endpoint that answers. Ask again for each connection:
     /// a token in them expires.
     package func find() async throws(EndpointError) -> [AMQPURI] {
-        let token = places.first?.credentials.token
-        guard named.isEmpty || token != nil else { return named }
+        guard named.isEmpty || places.first?.credentials.token != nil else { return named }
         let (place, overview) = try await RemoteEndpoint.firstOverview(of: places.map(\.endpoint))
-        let addresses = named.isEmpty ? [try address(at: places[place], in: overview)] : named
-        guard let token else { return addresses }
+        return try await withToken(named.isEmpty ? [try address(at: places[place], in: overview)] : named, at: place)
+    }
+
+    /// The addresses that the user gave, or else that of every endpoint that answers, with the name of its node.
+    package func findAll() async throws(EndpointError) -> [(node: String?, address: AMQPURI)] {
+        guard named.isEmpty else { return try await find().map { (nil, $0) } }
+        var found: [(node: String?, address: AMQPURI)] = []
+        for (number, place) in places.enumerated() {
+            do throws(EndpointError) {
+                let overview = try await place.endpoint.overview()
+                found += try await withToken([try address(at: place, in: overview)], at: number).map {
+                    (overview.node, $0)
+                }
+            } catch let error where error.isUnanswered && (!found.isEmpty || number < places.count - 1) {
+                // This node is down, and another one may answer.
+            }
+        }
+        return found
+    }
+
+    private func withToken(_ addresses: [AMQPURI], at place: Int) async throws(EndpointError) -> [AMQPURI] {
+        guard let token = places[place].credentials.token else { return addresses }
         // RabbitMQ takes the token as the password and ignores the name (https://www.rabbitmq.com/docs/oauth2). A move
         // compares the name with the `user-id` of messages, so it must be that of the token's user.
         let user = try await places[place].endpoint.capabilities().user?.name ?? ""

@@ -1,3 +1,4 @@
+public import DrillModel
 public import ManagementModel
 import Pattern
 
@@ -57,8 +58,18 @@ public struct MonitorState: Sendable {
     public var watchedByUser: Set<QueueID> = []
     /// The recorded history of the cluster, from the endpoint's timeline or from polls.
     public var recording = FailoverRecording()
-    /// The probe that measures confirms; nil if none was started.
-    public var probe: ProbeState?
+    /// What the last probe has measured, also after its end; nil if none was started.
+    public var probe: ProbeReading?
+    /// What the nodes have answered one by one. ``cluster`` draws the conclusions.
+    public var evidence = NodeEvidence()
+    /// The newest of those answers, for recordings.
+    public var signals: [NodeSignal] = []
+    /// When the counts in ``queues`` were last replaced by those from Prometheus, while the list itself hung.
+    public var depthsReadAt: Duration?
+    /// Wall-clock time at time 0 of the monitor, seconds since 1970.
+    public var wallClock = 0.0
+    /// Whether the state comes from a file, so that what it lacks will never arrive.
+    public var isRecorded = false
     /// Past samples for charts.
     public var history = History()
 

@@ -36,6 +36,12 @@ public struct Sample<Value: Sendable>: Sendable {
         set { self = newValue.map { $0 as? Value } }
     }
 
+    /// The answer and its time, unless an earlier sample had it already.
+    public func news(since earlier: Sample?) -> (value: Value, time: Duration)? {
+        guard let value, let sampledAt, sampledAt != earlier?.sampledAt else { return nil }
+        return (value, sampledAt)
+    }
+
     /// How old the answer is at a time of the monitor's clock; `nil` before the first.
     public func age(at now: Duration) -> Duration? {
         sampledAt.map { max(.zero, now - $0) }

@@ -18,7 +18,10 @@ public struct HostName: Hashable, Sendable {
     public var isAddress: Bool { text.contains(":") || octets != nil }
 
     /// The host with a port, as a URL has them.
-    public func authority(port: Int) -> String { text.contains(":") ? "[\(text)]:\(port)" : "\(text):\(port)" }
+    public func authority(port: Int) -> String { "\(inURL):\(port)" }
+
+    /// The host as a URL has it: an IPv6 address stands in brackets (RFC 3986 §3.2.2).
+    public var inURL: String { text.contains(":") ? "[\(text)]" : text }
 
     /// Whether the alternative names of a certificate include the host (RFC 9525 §6).
     ///

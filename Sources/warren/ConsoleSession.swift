@@ -16,6 +16,9 @@ struct ConsoleSession {
 
     func run() async throws {
         guard Screen.isAvailable else {
+            if display.record != nil {
+                throw Failure("--record needs a terminal; without one use 'warren record'", .usage)
+            }
             print(try await snapshot(at: Self.snapshotSize, panel: .queues).text)
             return
         }
@@ -23,13 +26,18 @@ struct ConsoleSession {
         let log = ActionLog.standard(environment: environment)
         var contexts = KnownContexts(display)
         let first = contexts.add(first: broker)
-        let end = try await onItsOwnThread { [contexts] in
+        let writer = try display.record.map { try RecordingWriter.create($0) }
+        try await Self.onScreen { [contexts] in
             var options = ConsoleOptions(actionLog: log)
             options.otherBrokers = { other throws(EndpointError) in try await other.definitions() }
-            options.drills = ScratchCluster(version: BrokerOptions.version)
+            (options.drills, options.recording) = (ScratchCluster(version: BrokerOptions.version), writer)
             return try ConsoleRunner(broker: first, options: options, open: contexts.open).run()
         }
-        switch end {
+    }
+
+    /// Runs a console. Throws `Interrupted` if a signal ends it.
+    static func onScreen(_ console: @escaping @Sendable () throws -> ConsoleRunner.End) async throws {
+        switch try await onItsOwnThread(console) {
         case .quit:
             break
         case .signal(let number):
@@ -69,7 +77,7 @@ struct ConsoleSession {
 
     /// Runs the console on its own thread, because the screen blocks it: the threads of Swift's tasks must not be
     /// blocked.
-    private func onItsOwnThread<Value: Sendable>(
+    private static func onItsOwnThread<Value: Sendable>(
         _ work: @escaping @Sendable () throws -> Value
     ) async throws -> Value {
         try await withCheckedThrowingContinuation { continuation in

@@ -18,6 +18,9 @@ struct DisplayOptions: ParsableArguments {
     @Option(help: ArgumentHelp("A theme's name, or the path of a theme file.", valueName: "name"))
     var theme: String?
 
+    @Option(help: ArgumentHelp("Write what the console sees, for warren replay.", valueName: "file"))
+    var record: String?
+
     func validate() throws {
         guard let refresh else { return }
         guard refresh >= 0.5, refresh <= 60 else {

@@ -126,22 +126,28 @@ struct RemoteTarget {
         settings.isReadOnly = settings.isReadOnly || context?.isReadOnly == true
         settings.queues.vhost = context?.vhost
         settings.amqpAddress = amqp.describe
-        let mover = MessageMover(
-            fallback: ShovelMover(endpoints: endpoints), origin: amqp.named.isEmpty ? .listeners : .user,
-            addresses: amqp.find)
-        let proven: ProvenAddresses = { [endpoints] vhost throws(EndpointError) in
-            // If no endpoint answers, the proof says so.
-            let place = (try? await RemoteEndpoint.firstOverview(of: endpoints).place) ?? 0
-            return try await mover.provenAddresses(in: vhost, at: endpoints[place])
+        let origin: MessageMover.Origin = amqp.named.isEmpty ? .listeners : .user
+        let mover = MessageMover(fallback: ShovelMover(endpoints: endpoints), origin: origin, addresses: amqp.find)
+        let proven: ProvenAddresses = { vhost throws(EndpointError) in try await prove(mover, in: vhost) }
+        let probe = ConfirmProbe { vhost throws(EndpointError) in
+            let found = try await amqp.findAll()
+            let all = MessageMover(origin: origin) { () throws(EndpointError) in found.map(\.address) }
+            return zip(found, try await prove(all, in: vhost)).map { ($0.node ?? $1.description, $1) }
         }
-        let probe = amqp.named.isEmpty ? nil : CanaryProbe(addresses: proven)
-        settings.canary = probe.map { _ in CanaryProbe.name() }
+        settings.probeName = ConfirmProbe.name()
         var broker = ConsoleBroker(
             endpoints: endpoints, settings: settings, interval: display.interval ?? context?.refresh ?? .seconds(1),
             mover: mover, probe: probe,
             drills: BrokerDrills(management: endpoints, vhost: context?.vhost, addresses: proven))
         broker.tunnel = tunnel
         return broker
+    }
+
+    /// The addresses of a mover, once they are shown to reach this broker.
+    private func prove(_ mover: MessageMover, in vhost: String?) async throws(EndpointError) -> [AMQPURI] {
+        // If no endpoint answers, the proof says so.
+        let place = (try? await RemoteEndpoint.firstOverview(of: endpoints).place) ?? 0
+        return try await mover.provenAddresses(in: vhost, at: endpoints[place])
     }
 
     private static func credentials(_ typed: Login?, _ url: EndpointURL, _ environment: [String: String]) throws

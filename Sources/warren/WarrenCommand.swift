@@ -15,7 +15,8 @@ struct WarrenCommand: AsyncParsableCommand {
             """,
         version: "warren \(BrokerOptions.version)",
         subcommands: [
-            ConsoleCommand.self, DemoCommand.self, ServeCommand.self, SnapshotCommand.self, DefinitionsCommand.self,
+            ConsoleCommand.self, DemoCommand.self, ServeCommand.self, SnapshotCommand.self, RecordCommand.self,
+            ReplayCommand.self, DefinitionsCommand.self,
             AuditCommand.self, DrillCommand.self, PerfCommand.self,
         ], defaultSubcommand: ConsoleCommand.self)
 

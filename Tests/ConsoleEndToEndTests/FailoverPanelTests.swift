@@ -63,12 +63,9 @@ struct FailoverPanelTests {
         try terminal.press("p")
         try await terminal.wait(forText: "Start probe?")
         try await terminal.confirm("Start")
-        // The panel must know the usual rate before it can detect an outage. One cell is one second.
-        try await terminal.wait(for: "confirms of the probe in ten cells") { screen in
-            screen.contains { line in
-                line.contains("warre") && line.contains("quorum") && line.hasSuffix("/s │")
-                    && line.count { "▁▂▃▄▅▆▇█".contains($0) } >= 10
-            }
+        // One cell is one second.
+        try await terminal.wait(for: "confirms through each node in five cells") { screen in
+            screen.count { $0.contains("127.0.0.1:") && $0.count { $0 == "▅" } >= 5 } == 3
         }
 
         try await cluster.killNode(1)
@@ -79,7 +76,8 @@ struct FailoverPanelTests {
                 }
                 && screen.contains { $0.contains("leader lost") }
                 && screen.contains { $0.contains("elected") }
-                && Self.outages(on: screen).contains { !$0.hasSuffix("…") }
+                && screen.count { $0.contains("127.0.0.1:") && $0.hasSuffix("s… │") } == 1
+                && screen.contains { $0.contains("   lost 0   ") }
         }
 
         try await cluster.killNode(3)
@@ -94,7 +92,8 @@ struct FailoverPanelTests {
         func nodes(_ screen: [String]) -> [(name: String, leads: Int, isSelected: Bool)] {
             screen.compactMap { line in
                 let cells = line.drop { "│> ".contains($0) }.split(separator: " ")
-                guard cells.count > 3, cells[1] == "running", let leads = Int(cells[2]) else { return nil }
+                guard cells.count > 3, cells[1] == "running", let leads = cells[2...].lazy.compactMap({ Int($0) }).first
+                else { return nil }
                 return (String(cells[0]), leads, line.hasPrefix("│>"))
             }
         }

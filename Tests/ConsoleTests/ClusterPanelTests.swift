@@ -1,3 +1,4 @@
+import DrillModel
 import ManagementModel
 import Terminal
 import Testing
@@ -44,9 +45,9 @@ func nodeRoles() throws {
         monitor.faults.value?.links[2].slowMilliseconds = 100
     }
     #expect(state.lines[3].hasPrefix(" NODE▲"))
-    #expect(state.texts[4].contains("running 0 1 0/1 12 cut warren2"))
-    #expect(state.texts[5].contains("running 3 0 0 0 cut warren1, slow warren3"))
-    #expect(state.texts[6].contains("running 0 1 1 0 slow warren2"))
+    #expect(state.texts[4].contains("running yes 0 1 0/1 12 cut warren2"))
+    #expect(state.texts[5].contains("running yes, but 3 0 0 0 cut warren1, slow warren3"))
+    #expect(state.texts[6].contains("running no 0 1 1 0 slow warren2"))
 }
 
 @Test("under the nodes stand their links as a matrix")
@@ -245,9 +246,9 @@ func polledCluster() throws {
 @Test("a probe is started only by a person, after a question, where nothing records confirms and an address is known")
 func probe() throws {
     var settings = ConsoleSettings(themes: try ThemeLibrary(wanted: nil, environment: [:]))
-    let canary = QueueID(vhost: "/", name: "warren.canary.x")
-    func console(_ canary: String?, _ monitor: MonitorState) -> ConsoleState {
-        settings.canary = canary
+    let probeName = QueueID(vhost: "/", name: "warren.probe.x")
+    func console(_ probeName: String?, _ monitor: MonitorState) -> ConsoleState {
+        settings.probeName = probeName
         var state = ConsoleState(
             settings: settings, monitor: monitor, size: Size(columns: 80, rows: 24), panel: .failover)
         _ = state.update(.tick, at: .seconds(60))
@@ -255,21 +256,21 @@ func probe() throws {
     }
     var without = console(nil, Fixture.monitor())
     #expect(without.press(["p"]).isEmpty && without.status?.text.contains("no AMQP address is known") == true)
-    var recorded = console("warren.canary.x", FailoverFixture.monitor(now: 9_750))
+    var recorded = console("warren.probe.x", FailoverFixture.monitor(now: 9_750))
     #expect(recorded.press(["p"]).isEmpty && recorded.status?.text.contains("records confirms itself") == true)
-    var state = console("warren.canary.x", Fixture.monitor())
+    var state = console("warren.probe.x", Fixture.monitor())
     #expect(state.lines.contains { $0.contains("confirms are not measured; p starts a probe") })
-    guard case .reread(let ticket, .startProbe(canary))? = state.press(["p"]).first else {
+    guard case .reread(let ticket, .startProbe(probeName))? = state.press(["p"]).first else {
         Issue.record("nothing was asked")
         return
     }
     _ = state.update(.reread(ticket, .success(.startingProbe)), at: state.now)
-    #expect(state.lines.contains { $0.contains("A quorum queue of this name is declared") })
-    #expect(state.press([.tab, .enter]) == [.perform(.startProbe(canary))])
+    #expect(state.lines.contains { $0.contains("One quorum queue of this name is declared") })
+    #expect(state.press([.tab, .enter]) == [.perform(.startProbe(probeName))])
     var running = Fixture.monitor()
-    running.probe = ProbeState(canary, at: .seconds(60))
+    running.probe = ProbeReading(probeName, at: 60_000)
     _ = state.update(.monitor(running), at: state.now)
-    guard case .reread(_, .stopProbe(canary))? = state.press(["p"]).first else {
+    guard case .reread(_, .stopProbe(probeName))? = state.press(["p"]).first else {
         Issue.record("it is not asked to stop")
         return
     }

@@ -1,4 +1,5 @@
 import Config
+import DrillModel
 import ManagementModel
 import MessagesModel
 import Terminal
@@ -112,7 +113,7 @@ import Testing
         #expect(
             state.switchContext(to: "staging").isEmpty && state.status?.text.contains("purge is at 0 of 1") == true)
         state.bulkRun = nil
-        state.monitor.probe = ProbeState(queue, at: .zero)
+        state.monitor.probe = ProbeReading(queue, at: 0)
         #expect(state.switchContext(to: "staging").isEmpty && state.status?.text.contains("the probe runs") == true)
     }
 

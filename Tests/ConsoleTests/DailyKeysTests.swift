@@ -1,3 +1,4 @@
+import DrillModel
 import ManagementModel
 import Terminal
 import Testing
@@ -271,41 +272,33 @@ func travelling() throws {
 
 @Test("at the end the probe that runs is stopped, even if the screen shows the time before it")
 func probeInPast() throws {
-    let canary = QueueID(vhost: "/", name: "warren.canary.x")
+    let probeName = QueueID(vhost: "/", name: "warren.probe.x")
     var state = try Fixture.console()
     for step in 1...2 {
         let monitor = Fixture.monitor { monitor in
             monitor.time = .seconds(60 + step)
             monitor.overview.sampledAt = monitor.time
-            if step == 2 { monitor.probe = ProbeState(canary, at: monitor.time) }
+            if step == 2 { monitor.probe = ProbeReading(probeName, at: 62_000) }
         }
         _ = state.update(.monitor(monitor), at: monitor.time)
     }
     _ = state.press([","])
     #expect(state.monitor.probe == nil)
-    #expect(state.end() == canary)
+    #expect(state.end() == probeName)
 }
 
-@Test("the past is bounded by pictures and by rows")
+@Test("the past is bounded in memory, and keeps its beginning and every moment of the last seconds")
 func pastIsBounded() throws {
     var past = StateHistory()
-    for step in 0..<500 {
-        past.record(
-            Fixture.monitor { monitor in
-                monitor.overview.sampledAt = .seconds(100 + step)
-            })
+    var monitor = Fixture.monitor { $0.queues.value?.items = (0..<500).map { Fixture.stub("q\($0)") } }
+    for step in 0..<400 {
+        monitor.time = .seconds(step)
+        monitor.overview.sampledAt = monitor.time
+        past.record(monitor)
     }
-    #expect(past.states.count == StateHistory.stateLimit)
-    let many = (0..<500).map { Fixture.stub("q\($0)") }
-    for step in 0..<50 {
-        past.record(
-            Fixture.monitor { monitor in
-                monitor.overview.sampledAt = .seconds(1_000 + step)
-                monitor.queues.value?.items = many
-            })
-    }
-    #expect(past.states.reduce(0) { $0 + ($1.queues.value?.items.count ?? 0) } <= StateHistory.rowLimit)
-    #expect(past.states.last?.overview.sampledAt == .seconds(1_049))
+    let times = past.moments.map(\.state.time.components.seconds)
+    #expect(times.count < 399 && past.moments.reduce(0) { $0 + $1.size } <= StateHistory.maxSize)
+    #expect(times.first == 0 && times.suffix(10) == Array(389...398)[...])
 }
 
 @Test("one step in an open exchange selects its first binding, and x also unbinds in an open queue")

@@ -74,6 +74,10 @@ struct ActionCheck {
             _ = press()
             #expect(state.status?.text == "undo: nothing to undo; only deleting one queue can be undone")
         case .restartShovel, .restartLink, .enableFlag: checkPlugins()
+        case .faster: #expect(press().isEmpty && state.status?.text == "faster: only in warren replay")
+        case .savePast:
+            _ = state.update(.monitor(state.monitor), at: state.now)
+            #expect(press().contains { if case .request(let request) = $0 { request.base is SavePast } else { false } })
         case .mark, .markRange, .markAll, .invertMarks: checkMarks()
         case .faultMenu, .restartNode, .watch, .probe, .addReplica, .removeReplica, .transferLeader,
             .rebalance:

@@ -247,7 +247,7 @@ func lookingBackAtCounts() throws {
     #expect(rig.names.first == "q0")
     rig.type(",")
     #expect(rig.names.first == "q1999")
-    #expect(rig.state.past.states.allSatisfy { $0.counted?.counts.entries.isEmpty == true })
+    #expect(rig.state.past.moments.allSatisfy { $0.state.counted?.counts.entries.isEmpty == true })
 }
 
 @Test("a chart begins with the samples that the broker keeps, which are requested once")

@@ -257,7 +257,7 @@ func closing() throws {
     }
     #expect(mutation == .closeConnection(Fixture.peer, of: "order-taker", reason: "closed by hand"))
     _ = state.update(.reread(ticket, .success(.closing(Fixture.connections[0]))), at: state.now)
-    #expect(state.lines.contains { $0.contains("order-taker (user orders) loses 2 channels") })
+    #expect(state.lines.contains { $0.contains("order-taker at 10.0.4.17:50112 (user orders) loses 2") })
     #expect(performed(state.press([.tab, .enter])) == mutation)
 }
 

@@ -57,7 +57,7 @@ func consumerNeeded(arguments: [String: JSONValue]) throws {
     #expect(Attention(state).items.count == 1)
 }
 
-@Test("a queue that was filled at once grows no more, and a canary of a probe needs no consumer")
+@Test("a queue that was filled at once grows no more")
 func filledAtOnce() throws {
     var points = Ring<QueuePoint>(capacity: 12)
     for step in 0..<12 {
@@ -67,7 +67,6 @@ func filledAtOnce() throws {
     }
     let full = Fixture.queue("work", "classic", ready: 900, unacked: 0, rates: (0, 0, 0), consumers: 1)
     #expect(QueueFinding.all(of: full, limit: nil, seen: points).isEmpty)
-    #expect(QueueFinding.all(of: waiting("warren.canary.1a2b", "quorum"), limit: nil, seen: points).isEmpty)
 }
 
 @Test("without rates it is unknown whether a consumer acks: it is not called stuck")

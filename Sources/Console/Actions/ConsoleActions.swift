@@ -5,7 +5,8 @@ import Terminal
 extension Action {
     /// These come last in the help.
     static let console: [Action] = [
-        .stopMove, .pause, .past, .future, .copy, .export, .refresh, .interval, .panels, .actions, .command,
+        .stopMove, .pause, .past, .future, .faster, .savePast, .copy, .export, .refresh, .interval, .panels, .actions,
+        .command,
         .nextTheme,
         .redraw,
         .suspend, .help, .quit,
@@ -21,7 +22,10 @@ extension Action {
         name: "pause", defaultKeys: ["z"], label: "pause",
         description: "pause or resume refreshing", scope: .everywhere,
         group: .console, footerRank: 7,
-        run: { state in state.leavePast() ? [] : [.monitor(.pause(!state.monitor.isPaused))] })
+        run: { state in
+            state.playback?.isPlaying.toggle()
+            return state.leavePast() ? [] : [.monitor(.pause(!state.monitor.isPaused))]
+        })
 
     static let past = Action(
         name: "past", defaultKeys: [","], label: "earlier",

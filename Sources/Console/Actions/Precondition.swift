@@ -26,11 +26,20 @@ extension Precondition {
     }
 }
 
+extension PanelID {
+    /// What it takes to open the panel.
+    var needs: [Precondition] {
+        var live = Precondition { $0.playback == nil ? nil : "a recording does not have this" }
+        live.isFeature = true
+        return (isRecorded ? [] : [live]) + type.needs
+    }
+}
+
 extension ConsoleState {
     /// The panels of features that this broker lacks. Tabs, menus, the help and completions leave them out; their keys
     /// and commands still say why.
     var hiddenPanels: [PanelID] {
-        PanelID.all.filter { $0 != panel && $0.type.needs.contains { $0.isFeature && $0.refusal(self) != nil } }
+        PanelID.all.filter { $0 != panel && $0.needs.contains { $0.isFeature && $0.refusal(self) != nil } }
     }
 
     /// The actions of this place, without those that open a hidden panel.

@@ -14,7 +14,7 @@ public struct ConsoleBroker: Sendable {
     public var interval: Duration
     /// Moves messages over AMQP.
     public var mover: (any MessageMoving)?
-    /// Measures confirms over AMQP; nil if no address is known (``ConsoleSettings/canary``).
+    /// Measures confirms over AMQP; nil if no address is known (``ConsoleSettings/probeName``).
     public var probe: (any ConfirmProbing)?
     /// Runs drills on this broker, without crashes.
     public var drills: (any DrillRunning)?

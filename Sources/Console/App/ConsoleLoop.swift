@@ -1,4 +1,5 @@
 import Config
+import Foundation
 import ManagementModel
 import Monitor
 import Terminal
@@ -25,6 +26,7 @@ final class ConsoleLoop {
         self.screen = screen
         open = { OpenBroker($0, directory: directory, screen: screen, waker: waker, options: options) }
         shown = open(broker)
+        shown.session.recorder.writer = options.recording
     }
 
     /// Runs until the end. The state gets `first` before any input.
@@ -86,6 +88,7 @@ final class ConsoleLoop {
             _ = screen.events(timeout: max(.zero, deadline - .now))
             receiveAnswers()
         }
+        for broker in all { broker.session.save(&broker.state, isLast: true) }
     }
 }
 
@@ -108,7 +111,13 @@ private final class OpenBroker {
         state.glyphs = screen.glyphs
         session = Session(
             screen: screen, broker: broker, client: client, mailbox: mailbox, actionLog: options.actionLog,
-            directory: directory, brokersByURL: options.otherBrokers, scratchDrills: options.drills)
+            directory: directory, brokersByURL: options.otherBrokers, scratchDrills: options.drills,
+            recorder: Recorder(events: EventFile(beside: options.actionLog)))
+        do {
+            state[EventsPanel.self].restore(try EventFile(beside: options.actionLog).load(of: state.brokerName))
+        } catch {
+            mailbox.post(.trouble("earlier events cannot be read: \(error.localizedDescription)"))
+        }
         polling = Task { await client.run() }
         broker.tunnel?.report { mailbox.post(ConsoleEvent($0)) }
         for effect in state.restore(from: PreferencesFile(beside: options.actionLog)) { session.run(effect, &state) }

@@ -14,6 +14,8 @@ public struct ConsoleOptions: Sendable {
     /// Where standard output and error go while the console owns the terminal, a file of mode 0600; `nil` discards
     /// them.
     public var outputLog: String?
+    /// Takes what the console sees of the broker that it starts on.
+    public var recording: RecordingWriter?
 
     /// Options. The action log has no default, because it is in the user's home directory.
     public init(actionLog: ActionLog, panel: PanelID = .overview, outputLog: String? = nil) {

@@ -73,6 +73,7 @@ struct Session {
     let directory: BrokerDirectory
     let brokersByURL: OtherBroker.Reader?
     let scratchDrills: (any DrillRunning)?
+    var recorder: Recorder
     let workers = Workers()
     /// The broker that has answered last after ``Effect/openContext(_:_:_:)``.
     var reached: ConsoleBroker?
@@ -84,17 +85,12 @@ struct Session {
     var pendingChanges = 0
     var hasQuit = false
 
+    private var desk: Desk { Desk(screen: screen, mailbox: mailbox) }
+
     /// Handles an input. Returns how the console ends; nil if it goes on.
     mutating func handle(_ event: InputEvent, _ state: inout ConsoleState) -> ConsoleRunner.End? {
-        switch event {
-        case .key(let key): update(&state, .key(key))
-        case .paste(let text): update(&state, .paste(text))
-        case .mouse(let mouse): update(&state, .mouse(mouse))
-        case .resize(let size): update(&state, .resize(size))
-        case .suspend: update(&state, .suspendAsked)
-        case .resumed: update(&state, .resize(screen.size))
-        case .terminate(let signal): return .signal(signal)
-        }
+        if case .terminate(let signal) = event { return .signal(signal) }
+        update(&state, desk.event(for: event))
         return hasQuit ? .quit : nil
     }
 
@@ -105,6 +101,16 @@ struct Session {
         let effects = state.update(event, at: client.now)
         state.savePreferences(since: preferences, to: PreferencesFile(beside: actionLog))
         for effect in effects { run(effect, &state) }
+        save(&state)
+    }
+
+    /// Writes the new events, and the recording.
+    mutating func save(_ state: inout ConsoleState, isLast: Bool = false) {
+        do {
+            try recorder.save(&state, isLast: isLast)
+        } catch {
+            mailbox.post(.trouble((error as? RecordingError)?.description ?? error.localizedDescription))
+        }
     }
 
     mutating func run(_ effect: Effect, _ state: inout ConsoleState) {
@@ -123,16 +129,10 @@ struct Session {
             Task { mailbox.post(.verified(mutation, isDone: await mutation.isDone(at: endpoint))) }
         case .stop(let job): jobs[job]?.cancel()
         case .request(let request): request.base.send(services)
-        case .copy(let text): copy(text)
-        case .export(let table): export(table)
+        case .copy, .export, .redraw, .suspend: desk.run(effect)
         case .openContext(let ticket, let name, let login): openContext(name, login: login, ticket)
         case .showContext(let name): wantedContext = name
-
         case .notify(let notice): notify(notice)
-        case .redraw: screen.redraw()
-        case .suspend:
-            screen.suspend()
-            update(&state, .resize(screen.size))
         case .quit: hasQuit = true
         }
     }
@@ -147,24 +147,6 @@ struct Session {
     private func reread(_ mutation: Mutation, _ ticket: Ticket) {
         let (endpoint, mailbox) = (client.endpoint, mailbox)
         Task { mailbox.post(.reread(ticket, await mutation.readAnew(endpoint))) }
-    }
-
-    /// Writes a table to a new file; an old one is never overwritten.
-    private func export(_ table: TableExport) {
-        let mailbox = mailbox
-        Task {
-            let stamp = Date().formatted(.iso8601.dateSeparator(.omitted).timeSeparator(.omitted))
-            let name = "warren-\(table.name)-\(stamp).csv"
-            let path = URL(filePath: name).path(percentEncoded: false)
-            do {
-                try Data(table.text.utf8).write(to: URL(filePath: name), options: .withoutOverwriting)
-                try FileManager.default.setAttributes([.posixPermissions: 0o600], ofItemAtPath: path)
-                let rows = table.rows.count == 1 ? "1 row" : "\(Figures.exact(table.rows.count)) rows"
-                mailbox.post(.done("\(rows) written to \(path)"))
-            } catch {
-                mailbox.post(.trouble("\(path) could not be written: \(error.localizedDescription)"))
-            }
-        }
     }
 
     /// Logs the change, makes it, and logs its result. A change that cannot be logged is not made. Nor is one if the
@@ -199,13 +181,13 @@ struct Session {
 
     /// Stops the work on the broker, before the console ends. Changes that run still answer.
     mutating func stop(_ state: inout ConsoleState) {
-        if let canary = state.end() {
-            // Stopping the probe deletes its queue.
+        if let probe = state.end() {
+            // Stopping the probe deletes its queues.
             pendingChanges += 1
             let (client, mailbox) = (client, mailbox)
             Task {
-                await client.probe(nil, on: nil)
-                mailbox.post(.performed(.stopProbe(canary), .success(.accepted)))
+                await client.probe(nil, named: nil)
+                mailbox.post(.performed(.stopProbe(probe), .success(.accepted)))
             }
         }
         for job in jobs.values { job.cancel() }

@@ -25,8 +25,8 @@ public struct ConsoleSettings: Sendable {
     public var hasTour = false
     /// What to say until the first key.
     public var welcome: Welcome?
-    /// The name of the canary queue that a probe may use; nil if no probe can be started.
-    public var canary: String?
+    /// The beginning of the names of a probe's queues; nil if no probe can be started.
+    public var probeName: String?
     /// The AMQP addresses for a dialog, given the address and the overview of the endpoint in use; nil if none is known.
     public var amqpAddress: @Sendable (_ endpoint: String, Overview?) -> String? = { _, _ in nil }
     /// How far the person's clock is ahead of UTC, for times of the day.

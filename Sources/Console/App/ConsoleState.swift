@@ -69,6 +69,8 @@ public struct ConsoleState: Sendable {
     var showsAllColumns = false
     /// Earlier states of the monitor, to look back.
     var past = StateHistory()
+    /// Nil unless the console plays a recording.
+    var playback: Playback?
     var follower = ScreenFollower()
     /// When the selection last moved; the detail is requested once the selection rests.
     var selectedAt: Duration = .zero

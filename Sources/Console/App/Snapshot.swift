@@ -29,8 +29,9 @@ public struct Snapshot: Sendable {
         let (states, publish) = AsyncStream.makeStream(of: MonitorState.self)
         let visible = panel.resources
         // One page with all figures, because there is no later refresh that would fill them in.
-        let client = PollingClient(endpoints: endpoints, visible: visible, queues: settings.queues, countsQueues: false)
-        {
+        let client = PollingClient(
+            endpoints: endpoints, visible: visible, queues: settings.queues, countsQueues: false, asksNodes: false
+        ) {
             publish.yield($0)
         }
         let start = client.now

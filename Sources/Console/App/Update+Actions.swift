@@ -1,3 +1,4 @@
+import DrillModel
 import ManagementModel
 import Monitor
 import Terminal
@@ -143,12 +144,12 @@ extension ConsoleState {
         return []
     }
 
-    /// Ends the console's own work: no further change of several is sent. Returns the queue of the probe that still
+    /// Ends the console's own work: no further change of several is sent. Returns the name of the probe that still
     /// runs; nil if none does.
     mutating func end() -> QueueID? {
         stopBulk()
         // The screen may show the past, before the probe was started.
         let probe = liveMonitor.probe
-        return probe?.hasEnded == false ? probe?.queue : nil
+        return probe?.hasEnded == false ? probe?.name : nil
     }
 }

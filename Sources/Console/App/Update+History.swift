@@ -4,11 +4,10 @@ import Monitor
 /// Going back and forward in time.
 extension ConsoleState {
     /// The time on the screen: now, or that of an earlier state.
-    var viewedAt: Duration { past.shownTime ?? now }
+    var viewedAt: Duration { playback?.position ?? past.shownTime ?? now }
 
     /// Stores a new state of the monitor. If an earlier state is on the screen, it stays there.
     mutating func receive(_ state: MonitorState) {
-
         let endpoint = liveMonitor.endpoint
         past.record(state)
         if past.shownTime == nil {
@@ -22,25 +21,52 @@ extension ConsoleState {
 
     /// Shows the state of an earlier or later refresh.
     mutating func travel(_ step: Int) {
-        if let state = past.step(step, from: monitor) {
-            monitor = state
-            status =
-                past.shownTime == nil
-                ? .note("Live again")
-                : .note("\(keyName(of: .past)) earlier, \(keyName(of: .future)) later, \(keyName(of: .pause)) live")
-            updateRows()
-        } else {
-            status = .note(step < 0 ? "No older data" : "Already live")
+        guard let state = past.step(step, from: monitor) else {
+            return status = .note(
+                step < 0 ? "No older data" : playback == nil ? "Already live" : "End of the recording")
         }
+        stand(at: state)
+    }
+
+    /// Shows the state at a time, in seconds since 1970, or with `orLater` the next one. Returns whether there is one.
+    mutating func travel(to time: Double, orLater: Bool = false) -> Bool {
+        past.close()
+        let wanted = Duration(recorded: (time - monitor.wallClock) * 1_000)
+        guard let first = past.moments.first?.state.time, let last = past.moments.last?.state.time else { return false }
+        guard time >= monitor.wallClock, wanted >= first - .seconds(5), wanted <= last + .seconds(5) else {
+            let ends = [first, last].map { clock(monitor.wallClock + $0 / .seconds(1)) }
+            status = .note("There is data only from \(ends[0]) to \(ends[1]).")
+            return false
+        }
+        let later = orLater ? past.moments.firstIndex { $0.state.time >= wanted } : nil
+        stand(at: past.show(later ?? past.place(at: wanted), from: monitor))
+        return true
+    }
+
+    /// Shows the last state of this time of day, in seconds since midnight on the user's clock.
+    mutating func travel(toTimeOfDay seconds: Int) {
+        let offset = settings.utcOffset / .seconds(1)
+        let end = monitor.wallClock + (past.moments.last?.state.time ?? now) / .seconds(1) + offset + 5
+        _ = travel(to: ((end - Double(seconds)) / 86_400).rounded(.down) * 86_400 + Double(seconds) - offset)
+    }
+
+    private mutating func stand(at state: MonitorState) {
+        playback = playback.map { Playback(position: state.time, speed: $0.speed, isPlaying: false) }
+        let keys = "\(keyName(of: .past)) earlier, \(keyName(of: .future)) later, \(keyName(of: .pause))"
+        status = .note(past.shownTime == nil ? "Live again" : keys + (playback == nil ? " live" : " play"))
+        show(state)
+    }
+
+    /// Puts another time on the screen.
+    mutating func show(_ state: MonitorState) {
+        monitor = state
+        updateRows()
     }
 
     /// Returns to the present; the result tells whether an earlier state was on the screen.
     mutating func leavePast() -> Bool {
-        guard past.shownTime != nil else { return false }
-        if let state = past.leave() { monitor = state }
-        status = .note("Live again")
-        updateRows()
+        guard let state = past.leave() else { return false }
+        stand(at: state)
         return true
     }
-
 }

@@ -14,6 +14,7 @@ extension ConsoleState {
         let pause = now - self.now
         self.now = max(self.now, now)
         stopBulk(afterPause: pause)
+        play(for: pause)
         var effects: [Effect] = []
         switch event {
         case .key(let key): effects += press(key)
@@ -117,6 +118,7 @@ extension ConsoleState {
 
     private mutating func performed(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>) -> [Effect] {
         watch(mutation, after: result)
+        log(mutation, result)
         if case .success(let made) = result { tour?.see(mutation, made, by: lastAction, at: now) }
         if bulkRun?.sent == mutation {
             bulkRun?.record(result)

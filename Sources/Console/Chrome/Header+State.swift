@@ -78,14 +78,16 @@ extension Header {
     /// The nodes in trouble, and the other problems as counts. Green only if everything was seen, and lately.
     private static func problems(_ state: ConsoleState, _ brevity: Brevity) -> [Piece] {
         let monitor = state.monitor
-        guard monitor.status == .live || monitor.status == .stale else { return [] }
+        let cluster = monitor.cluster
         let nodes = monitor.nodes.isStale ? nil : monitor.nodes.value
-        let down = nodes == nil ? [] : state.downNodes
+        let down = nodes == nil && !cluster.isAsked ? [] : state.downNodes
+        guard monitor.status == .live || monitor.status == .stale || cluster.isAsked && !down.isEmpty else { return [] }
         let alarms = down + (nodes ?? []).flatMap { node in NodeRows.alarms(node).map { "\($0) \(node.name)" } }
         var pieces: [Piece] = []
         if let first = alarms.first {
             let name = TextWidth.cutMiddle(state.nodeNames.fit(first, 26), 26)
-            pieces.append(Piece(text: "✖ " + (alarms.count == 1 ? name : "\(alarms.count) alarms"), role: .critical))
+            let summary = cluster.hasMajority || down.isEmpty ? "\(alarms.count) alarms" : "no majority"
+            pieces.append(Piece(text: "✖ " + (alarms.count == 1 ? name : summary), role: .critical))
         }
         let items = state.attention.items.filter { $0.opens.panel != .nodes || alarms.isEmpty }
         let losing = items.count(where: \.isLoss) + (state.attention.hasUnexplainedLoss ? 1 : 0)
@@ -112,6 +114,11 @@ extension Header {
     private static func status(_ state: ConsoleState, _ brevity: Brevity) -> Piece {
         let (age, isStale) = state.dataAge
         let old = age.map { " " + Figures.age($0) } ?? ""
+        if let playback = state.playback {
+            let time = state.clock(state.monitor.wallClock + playback.position / .seconds(1))
+            return Piece(
+                text: time + (playback.isPlaying ? " ×\(playback.speed)" : " paused"), role: .badge, isBadge: true)
+        }
         switch state.monitor.status {
         case .unreachable: return Piece(text: "✖ unreachable" + old, role: .critical)
         case .refused: return Piece(text: "✖ refused", role: .critical)
@@ -123,7 +130,10 @@ extension Header {
             if state.monitor.isPaused || state.freshness.isFrozen {
                 return Piece(text: "paused" + (state.monitor.isPaused ? old : ""), role: .badge, isBadge: true)
             }
-            guard state.monitor.status == .live, !isStale else { return Piece(text: "▲ stale" + old, role: .warning) }
+            // The answers of single nodes stay live while the lists hang.
+            let isLive =
+                state.monitor.cluster.hasHangingLists ? state.panel == .failover : state.monitor.status == .live
+            guard isLive, !isStale else { return Piece(text: "▲ stale" + old, role: .warning) }
             // Data that is seldom refreshed is old before it is stale.
             if let age, age >= .seconds(10) { return Piece(text: "● live,\(old) old", role: .text) }
             let interval = brevity.contains(.details) ? "" : " " + Figures.interval(state.freshness.interval)
@@ -152,13 +162,14 @@ extension ConsoleState {
     /// The age of the panel's data, and whether it is stale.
     var dataAge: (age: Duration?, isStale: Bool) {
         let freshness = freshness
-        return (freshness.sampledAt.map { max(.zero, now - $0) }, freshness.isStale)
+        return (freshness.sampledAt.map { max(.zero, viewedAt - $0) }, freshness.isStale)
     }
 
     /// The problem of the endpoint or of the panel's data, as text; `nil` if there is none.
     var problem: String? {
         // Each line of the list of contexts has its own problem and age.
         if panel == .contexts { return nil }
+        if let note = heldListsNote { return panel == .events ? nil : note }
         let age = dataAge.age.map { " The data is \(Figures.age($0)) old." } ?? ""
         switch monitor.status {
         case .unreachable(let error): return error.message + ". Trying again." + age

@@ -20,6 +20,8 @@ enum Command: Hashable, Sendable {
     case tour(Bool)
     /// Inject a fault into a node or a link, or repair it.
     case fault(Fault)
+    /// Show the state at a time of day, in seconds since midnight.
+    case goto(Int)
     /// Quit without a question.
     case quitNow
 }
@@ -64,6 +66,10 @@ extension Command {
         case "fault":
             guard let fault = Fault(words: argument) else { return nil }
             self = .fault(fault)
+        case "goto":
+            let parts = argument.split(separator: ":", omittingEmptySubsequences: false).map { UInt8($0) ?? .max }
+            guard (2...3).contains(parts.count), parts[0] < 24, parts.allSatisfy({ $0 < 60 }) else { return nil }
+            self = .goto(zip(parts, [3_600, 60, 1]).reduce(0) { $0 + Int($1.0) * $1.1 })
         case "tour":
             guard ["on", "off"].contains(argument) else { return nil }
             self = .tour(argument == "on")

@@ -32,7 +32,7 @@ struct CommandCandidates: CommandCompleting {
         case .seconds: ["1", "2", "5", "10", "30"]
         case .onOff: ["off", "on"]
         case .object(let panels): panels.flatMap { objects[$0] ?? [] }.distinctNames
-        case .endpoint, .fault, nil: []
+        case .endpoint, .fault, .time, nil: []
         }
     }
 

@@ -4,7 +4,7 @@ import ManagementModel
 enum CommandTable {
     /// The argument of a command.
     enum Argument: Hashable, Sendable {
-        case vhost, context, theme, seconds, endpoint, onOff, fault
+        case vhost, context, theme, seconds, endpoint, onOff, fault, time
         /// The name of an object that is listed in one of these panels.
         case object([PanelID])
 
@@ -16,6 +16,7 @@ enum CommandTable {
             case .theme: "the name of a theme"
             case .seconds: "seconds from 0.5 to 60"
             case .endpoint: "the endpoint's name"
+            case .time: "a time of day, such as 14:02:10"
             case .onOff: "on or off"
             case .object(let panels):
                 "the name of "
@@ -41,6 +42,7 @@ enum CommandTable {
     static let withArgument = [
         Entry(name: "context", argument: .context, meaning: "switch to another broker of the configuration"),
         Entry(name: "fault", argument: .fault, meaning: "inject a fault into a node or a link, or repair it"),
+        Entry(name: "goto", argument: .time, meaning: "show the state at a time of day"),
         Entry(name: "refresh", argument: .seconds, meaning: "refresh now, or set the interval in seconds"),
         Entry(name: "theme", argument: .theme, meaning: "the next theme, or the one named"),
         Entry(name: "tour", argument: .onOff, meaning: "show or hide the guided tour"),

@@ -1,4 +1,5 @@
 import Config
+import DrillModel
 import ManagementModel
 import Monitor
 import Terminal

@@ -18,21 +18,8 @@ public struct ActionLog: Sendable {
         return ActionLog(file: folder.appending(path: "warren/actions.jsonl"))
     }
 
-    /// Appends one line. One `write` in append mode, so that lines of several consoles do not mix.
-    public func append(_ record: ActionRecord) throws {
-        try FileManager.default.createDirectory(
-            at: file.deletingLastPathComponent(), withIntermediateDirectories: true,
-            attributes: [.posixPermissions: 0o700])
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        var line = try encoder.encode(record)
-        line.append(UInt8(ascii: "\n"))
-        let descriptor = open(file.path(percentEncoded: false), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw failure("open") }
-        defer { close(descriptor) }
-        let written = line.withUnsafeBytes { write(descriptor, $0.baseAddress, $0.count) }
-        guard written == line.count else { throw failure("write") }
-    }
+    /// Appends one line.
+    public func append(_ record: ActionRecord) throws { try file.appendLines([record], called: "the action log") }
 
     /// Moves whose process was killed and that were not reported yet. Each gets an end in the log, so that it is
     /// reported only once. Call this before this process moves anything.
@@ -60,14 +47,27 @@ public struct ActionLog: Sendable {
     }
 
     private static let readBytes: UInt64 = 1 << 20
+}
 
-    private func failure(_ what: String) -> CocoaError {
-        CocoaError(
-            .fileWriteUnknown,
-            userInfo: [
-                NSFilePathErrorKey: file.path(percentEncoded: false),
-                NSLocalizedDescriptionKey:
-                    "cannot \(what) the action log \(file.path(percentEncoded: false)): \(String(cString: strerror(errno)))",
-            ])
+extension URL {
+    /// Appends JSON lines to a file that only its owner may read, and returns the file's size. One `write` in append
+    /// mode, so that lines of several consoles do not mix.
+    @discardableResult
+    func appendLines(_ lines: [some Encodable], called name: String) throws -> Int {
+        let path = path(percentEncoded: false)
+        func failure(_ what: String) -> CocoaError {
+            let text = "cannot \(what) \(name) \(path): \(String(cString: strerror(errno)))"
+            return CocoaError(.fileWriteUnknown, userInfo: [NSFilePathErrorKey: path, NSLocalizedDescriptionKey: text])
+        }
+        try FileManager.default.createDirectory(
+            at: deletingLastPathComponent(), withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        let data = try lines.flatMap { try encoder.encode($0) + [UInt8(ascii: "\n")] }
+        let descriptor = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else { throw failure("open") }
+        defer { close(descriptor) }
+        guard write(descriptor, data, data.count) == data.count else { throw failure("write") }
+        return Int(lseek(descriptor, 0, SEEK_CUR))
     }
 }

@@ -1,11 +1,12 @@
+import DrillModel
 import ManagementModel
 import Monitor
 
 /// Without a majority RabbitMQ reports a change as failed, and carries it out when the nodes return. So the console
 /// does not send it.
 extension ConsoleState {
-    /// The changes that repair or watch a cluster.
-    private static let repairs: Set<Action> = [.faultMenu, .restartNode, .probe]
+    /// The changes that repair a cluster.
+    private static let repairs: Set<Action> = [.faultMenu, .restartNode]
     /// The changes that do not write to RabbitMQ's metadata store. Every other change does.
     private static let withoutMetadata: Set<Action> = [
         .purgeQueue, .getMessages, .move, .publish, .closeConnection, .restartShovel, .restartLink, .transferLeader,
@@ -20,6 +21,11 @@ extension ConsoleState {
             broker.product == .warren || broker.product == .rabbitMQ && broker.isAtLeast(4, 3)
         else { return nil }
         let nodes = monitor.clusterNodes
+        if let name = monitor.overview.value?.node, monitor.endpoints.count == 1,
+            monitor.cluster[name]?.state == .cutOff
+        {
+            return "\(name) is cut off from the majority; connect to another node"
+        }
         let serving = nodes.count(where: \.isServing)
         guard nodes.count > 1, serving <= nodes.count / 2 else { return nil }
         return "the cluster has no majority: \(serving) of \(nodes.count) nodes serve, \(nodes.count / 2 + 1) must"
@@ -28,6 +34,8 @@ extension ConsoleState {
     /// Why an action must wait for the majority of the cluster; nil if it need not.
     func majorityRefusal(of action: Action) -> String? {
         guard action.isDangerous, !Self.repairs.contains(action) else { return nil }
+        // A probe that runs can always be stopped.
+        if action == .probe, liveMonitor.probe?.hasEnded == false { return nil }
         // A node of Warren serves no request at all in a minority.
         if Self.withoutMetadata.contains(action), monitor.capabilities?.product != .warren { return nil }
         return missingMajority

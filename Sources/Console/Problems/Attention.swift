@@ -115,6 +115,7 @@ struct Attention: Sendable {
     private static func brief(_ node: NodeInfo, _ context: NodeContext) -> String {
         switch context.state(of: node) {
         case .minority?: return "cut off from the majority"
+        case .cutOff?: return "cut off from the majority: a partition"
         case .stopped?: return "stopped on purpose"
         case let state? where !state.isServing && state != .draining: return state.rawValue
         default: break

@@ -111,7 +111,7 @@ extension ConsoleState {
     }
 
     /// What needs attention now, also while the screen shows the past.
-    private var presentAttention: [Attention.Item] {
+    var presentAttention: [Attention.Item] {
         var present = self
         _ = present.leavePast()
         return present.attention.items

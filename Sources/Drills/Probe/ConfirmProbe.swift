@@ -1,153 +1,210 @@
 internal import AMQP
-public import AMQPClient
-public import DrillModel
+package import AMQPClient
+package import DrillModel
+package import ManagementModel
 internal import NIOCore
-internal import NIOPosix
+internal import Synchronization
 
-/// Publishes to a canary queue with publisher confirms and reports when each message is confirmed, to measure for how
-/// long a broker confirms nothing. If a node fails, the probe continues at the next address.
-public struct ConfirmProbe: Sendable {
-    /// Time between two messages.
-    public static let interval: Duration = .milliseconds(10)
-    /// Maximum number of unconfirmed messages; publishing pauses there.
-    static let maxUnconfirmed = 100
-    /// Time between two attempts to connect.
-    private static let retry: Duration = .milliseconds(50)
-    /// Time without a confirm after which the probe changes to another address. Needed because a node that hangs does
-    /// not close its connections.
-    private static let patience: Duration = .seconds(3)
-    /// The same while messages are refused. After the loss of a node, some channels of RabbitMQ 3.10 refuse every
-    /// message permanently; a new channel accepts them.
-    private static let patienceWithRefusals: Duration = .milliseconds(500)
+/// Returns the AMQP addresses that reach the console's broker, each with this vhost or else with its own.
+package typealias ProvenAddresses = @Sendable (_ vhost: String?) async throws(EndpointError) -> [AMQPURI]
 
-    private let addresses: [AMQPURI]
-    private let queueType: String
+/// Declares one quorum queue through each node, so that this node leads it, and then publishes to every queue and consumes
+/// from it through every node. Like most clients it stays connected while confirms are late.
+package struct ConfirmProbe: ConfirmProbing {
+    /// A node's AMQP address, and what to call the node.
+    package typealias Target = (name: String, address: AMQPURI)
 
-    /// A probe that tries these addresses in order. There must be at least one.
-    public init(addresses: [AMQPURI], queueType: String = "quorum") {
-        precondition(!addresses.isEmpty, "a probe needs an address")
-        self.addresses = addresses
-        self.queueType = queueType
+    private static let reportInterval: Duration = .milliseconds(500)
+
+    private let targets: @Sendable (_ vhost: String) async throws(EndpointError) -> [Target]
+
+    /// A probe that finds its addresses when it begins.
+    package init(targets: @escaping @Sendable (_ vhost: String) async throws(EndpointError) -> [Target]) {
+        self.targets = targets
     }
 
-    /// Declares the queue and publishes to it until the task is cancelled, then deletes it.
-    public func run(queue: String, report: @escaping @Sendable (ProbeReport) -> Void) async {
-        var place = 0
-        var hasBegun = false
-        var failures = 0
-        while !Task.isCancelled {
-            let address = addresses[place % addresses.count]
+    /// A name that no other probe has.
+    package static func name() -> String { ProbeReading.prefix + String(UInt32.random(in: 0 ... .max), radix: 36) }
+
+    package func run(
+        _ name: QueueID, origin: ContinuousClock.Instant, report: @escaping @Sendable (ProbeReading) -> Void
+    ) async {
+        let now = { @Sendable in origin.duration(to: .now) / .milliseconds(1) }
+        var last = ProbeReading(name, at: now())
+        report(last)
+        var (nodes, queues): ([Target], [String]) = ([], [])
+        do {
+            nodes = try await targets(name.vhost)
+            try await declare(name.name, through: nodes, &queues)
+            let run = ProbeRun(
+                ProbeLedger(name, nodes: nodes.map(\.name), queues: queues, at: now()), queues: queues, now: now)
+            await withDiscardingTaskGroup { group in
+                for (place, node) in nodes.enumerated() { group.addTask { await run.work(node.address, as: place) } }
+                repeat { report(run.reading()) } while (try? await Task.sleep(for: Self.reportInterval)) != nil
+                last = run.reading()
+            }
+        } catch {
+            if !Task.isCancelled { last.failure = "\(error)" }
+        }
+        // A new task, because this one is cancelled: that would stop the deletion too.
+        let isDeleted = await Task { [nodes, queues] in await Self.delete(queues, through: nodes) }.value
+        if !isDeleted {
+            last.failure = last.failure ?? "its queues could not be deleted; the broker does that after 5 minutes"
+        }
+        last.hasEnded = true
+        report(last)
+    }
+
+    /// Adds a queue for each node that answers. Throws if none does, or if the broker refuses a queue.
+    private func declare(_ name: String, through nodes: [Target], _ queues: inout [String]) async throws {
+        var arguments = FieldTable()
+        arguments["x-queue-type"] = .bytes(Array("quorum".utf8))
+        arguments["x-queue-leader-locator"] = .bytes(Array("client-local".utf8))
+        arguments["x-expires"] = .int32(Int32(ProbeReading.expiry / .milliseconds(1)))
+        var failure = ClientError.unreachable("no address is known")
+        for (place, node) in nodes.enumerated() {
+            let connection: ClientConnection
+            do { connection = try await ClientConnection.open(node.address) } catch {
+                failure = error
+                continue
+            }
+            let queue = "\(name).\(place + 1)"
+            queues.append(queue)
             do {
-                try await publish(through: address, queue: queue) {
-                    hasBegun = true
-                    failures = 0
-                    report(.publishing(through: "\(address)"))
-                } report: {
-                    report($0)
+                try await connection.openChannel().call(QueueDeclare(queue: queue, durable: true, arguments: arguments))
+                await connection.close()
+            } catch {
+                await connection.abort()
+                if case .refused = error { queues.removeLast() }
+                throw error
+            }
+        }
+        if queues.isEmpty { throw failure }
+    }
+
+    /// Tries all nodes at once, because one of them may hang. Returns whether the queues are gone.
+    private static func delete(_ queues: [String], through nodes: [Target]) async -> Bool {
+        if queues.isEmpty { return true }
+        let (results, done) = AsyncStream.makeStream(of: Bool.self)
+        for node in nodes {
+            Task {
+                guard let connection = try? await ClientConnection.open(node.address) else { return done.yield(false) }
+                let deletions = queues.map { QueueDelete(queue: $0) }
+                let limit = Task { if (try? await Task.sleep(for: .seconds(5))) != nil { await connection.abort() } }
+                defer { limit.cancel() }
+                let isDeleted = (try? await connection.openChannel().call(all: deletions)) != nil
+                await connection.close()
+                return done.yield(isDeleted)
+            }
+        }
+        return await results.prefix(nodes.count).contains(true)
+    }
+}
+
+/// The publishers and consumers of a probe that runs.
+private final class ProbeRun: Sendable {
+    /// Publishing pauses at this many unconfirmed messages on one route.
+    private static let maxUnconfirmed = 100
+    private static let retry: Duration = .milliseconds(200)
+    /// After the loss of a node, some channels of RabbitMQ 3.10 refuse every message for good; a new one accepts them.
+    private static let maxRefusals = 5
+
+    private let ledger: Mutex<ProbeLedger>
+    private let queues: [String]
+    private let now: @Sendable () -> Double
+
+    init(_ ledger: ProbeLedger, queues: [String], now: @escaping @Sendable () -> Double) {
+        self.ledger = Mutex(ledger)
+        (self.queues, self.now) = (queues, now)
+    }
+
+    func reading() -> ProbeReading { ledger.withLock { $0.reading(at: now()) } }
+
+    /// Keeps a connection to one node until the task is cancelled.
+    func work(_ address: AMQPURI, as node: Int) async {
+        repeat {
+            let failure: ClientError?
+            do {
+                let connection = try await ClientConnection.open(address)
+                ledger.withLock { $0.note(trouble: nil, of: node) }
+                failure = await withTaskCancellationHandler {
+                    await work(on: connection, as: node)
+                } onCancel: {
+                    // A node that hangs would answer neither a call nor a close.
+                    Task { await connection.abort() }
                 }
             } catch {
-                if Task.isCancelled { break }
-                failures += 1
-                if case .refused(let code, _)? = error as? ClientError, Self.isFinal(code), !hasBegun {
-                    return report(.failed("\(error)"))
-                }
-                guard hasBegun || failures < addresses.count else { return report(.failed("\(error)")) }
-                report(.interrupted("\(error)"))
-                place += 1
-                // If the task is cancelled, the loop ends.
-                try? await Task.sleep(for: Self.retry)
+                failure = error
             }
-        }
-        await delete(queue: queue)
+            ledger.withLock { $0.note(trouble: failure.map { "\($0)" }, of: node) }
+        } while (try? await Task.sleep(for: Self.retry)) != nil
     }
 
-    /// Refusals that another attempt does not change: no access, other settings, not implemented.
-    private static func isFinal(_ code: UInt16) -> Bool { [403, 406, 540].contains(code) }
-
-    private func publish(
-        through address: AMQPURI, queue: String, began: () -> Void, report: @escaping @Sendable (ProbeReport) -> Void
-    ) async throws {
-        let connection = try await ClientConnection.open(address)
-        do {
-            let channel = try await connection.openChannel()
-            var arguments = FieldTable()
-            arguments["x-queue-type"] = .bytes(Array(queueType.utf8))
-            // The queue has no consumer: keep only the last message.
-            arguments["x-max-length"] = .int32(1)
-            try await channel.call(QueueDeclare(queue: queue, durable: true, arguments: arguments))
-            try await channel.call(ConfirmSelect())
-            began()
-            try await publish(on: channel, queue: queue, report: report)
-            await connection.close()
-        } catch {
-            // A node that hangs would not answer a close.
+    /// Works on every queue until one of them fails. Each has its own channel, so that none waits for another.
+    private func work(on connection: ClientConnection, as node: Int) async -> ClientError? {
+        await withTaskGroup(of: ClientError?.self) { group in
+            for queue in queues.indices {
+                group.addTask { await self.work(on: connection, ProbeLedger.Route(node: node, queue: queue)) }
+            }
+            let failure = await group.next()
+            group.cancelAll()
             await connection.abort()
-            throw error
+            return failure ?? nil
         }
     }
 
-    private func publish(
-        on channel: ClientChannel, queue: String, report: @escaping @Sendable (ProbeReport) -> Void
-    ) async throws {
-        let tally = Tally()
-        channel.onLoop { channel in
-            channel.onConfirm = { tag, multiple, isAck in
-                let now = ContinuousClock.now
-                let count = multiple ? Int(clamping: tag) - tally.settled : 1
-                tally.settled += max(0, count)
-                tally.isRefused = !isAck
-                guard isAck else { return }
-                tally.silentSince = tally.published > tally.settled ? now : nil
-                for _ in 0..<max(0, min(count, Self.maxUnconfirmed)) { report(.confirmed(at: now)) }
-            }
-            channel.onEnd = { tally.end = $0 }
+    private func work(on connection: ClientConnection, _ route: ProbeLedger.Route) async -> ClientError? {
+        let (queue, tally) = (queues[route.queue], Tally())
+        let channel: ClientChannel
+        do {
+            channel = try await connection.openChannel()
+            channel.onLoop { self.listen(to: $0, route, tally) }
+            try await channel.call(ConfirmSelect())
+            try await channel.call(BasicConsume(queue: queue))
+        } catch {
+            return error
         }
         let template = PublishTemplate(exchange: "", routingKey: queue, properties: BasicProperties(deliveryMode: 2))
-        while true {
-            do { try await Task.sleep(for: Self.interval) } catch { return }
-            let failure: ClientError? = await withCheckedContinuation { continuation in
-                channel.onLoop { channel in
-                    if let end = tally.end { return continuation.resume(returning: end) }
-                    let waiting = tally.published - tally.settled
-                    let patience = tally.isRefused ? Self.patienceWithRefusals : Self.patience
-                    if let since = tally.silentSince, since.duration(to: .now) > patience {
-                        let words = tally.isRefused ? "every message was refused" : "nothing was confirmed"
-                        return continuation.resume(returning: .unreachable("\(words) for \(patience)"))
-                    }
-                    if waiting < Self.maxUnconfirmed, channel.isWritable {
-                        [UInt8]("canary".utf8).withUnsafeBytes { channel.publish(template, body: $0) }
-                        if tally.silentSince == nil { tally.silentSince = .now }
-                        tally.published += 1
-                    }
-                    continuation.resume(returning: nil)
-                }
+        repeat {
+            if let failure = tally.failure.withLock({ $0 }) { return failure }
+            channel.onLoop { channel in
+                guard tally.unconfirmed.count < Self.maxUnconfirmed, channel.isWritable else { return }
+                let number = self.ledger.withLock { $0.publish() }
+                tally.lastTag += 1
+                tally.unconfirmed.append((tally.lastTag, number))
+                Array(String(number).utf8).withUnsafeBytes { channel.publish(template, body: $0) }
             }
-            if let failure { throw failure }
+        } while (try? await Task.sleep(for: ProbeReading.interval)) != nil
+        return nil
+    }
+
+    private func listen(to channel: ClientChannel, _ route: ProbeLedger.Route, _ tally: Tally) {
+        channel.onConfirm = { [self] tag, multiple, isAck in
+            let isMeant = { (entry: (tag: UInt64, number: Int)) in entry.tag == tag || multiple && entry.tag < tag }
+            for entry in tally.unconfirmed where isAck && isMeant(entry) {
+                ledger.withLock { $0.confirm(entry.number, on: route, at: now()) }
+            }
+            tally.unconfirmed.removeAll(where: isMeant)
+            tally.refusals = isAck ? 0 : tally.refusals + 1
+            if tally.refusals >= Self.maxRefusals { tally.fail(.unreachable("every message was refused")) }
         }
-    }
-
-    /// Deletes the queue through the first address that answers. If none does, the queue remains, with at most one
-    /// message.
-    private func delete(queue: String) async {
-        // A new task, because the current one is cancelled: that would stop the deletion too.
-        await Task { [addresses] in
-            for address in addresses {
-                guard let connection = try? await ClientConnection.open(address) else { continue }
-                let isDeleted = (try? await connection.openChannel().call(QueueDelete(queue: queue))) != nil
-                await connection.close()
-                if isDeleted { return }
+        channel.onDelivery = { [self, unowned channel] delivery in
+            if let number = Int(String(decoding: delivery.body, as: UTF8.self)) {
+                ledger.withLock { $0.deliver(number) }
             }
-        }.value
+            channel.acknowledge(delivery.tag, multiple: false)
+        }
+        channel.onCancel = { _ in tally.fail(.unreachable("the broker cancelled the consumer")) }
+        channel.onEnd = { tally.fail($0) }
     }
 
-    /// Messages published and settled, and since when unconfirmed messages have waited without a new confirm. Used only
-    /// on the connection's event loop.
+    /// The state of one channel. Except for `failure` it is used only on the connection's event loop.
     private final class Tally: @unchecked Sendable {
-        var published = 0
-        var settled = 0
-        var silentSince: ContinuousClock.Instant?
-        /// Whether the last answer was a refusal.
-        var isRefused = false
-        var end: ClientError?
+        var lastTag: UInt64 = 0
+        var unconfirmed: [(tag: UInt64, number: Int)] = []
+        var refusals = 0
+        let failure = Mutex<ClientError?>(nil)
+
+        func fail(_ error: ClientError) { failure.withLock { $0 = $0 ?? error } }
     }
 }

@@ -57,7 +57,9 @@ extension MetricsAddresses {
             for scheme in schemes {
                 for listener in overview.listeners where listener.node == node {
                     guard listener.protocol == "\(scheme)/prometheus", let port = listener.port else { continue }
-                    let hosts = Self.hosts(of: listener, isAnswering: node == overview.node, management)
+                    // The host of the management API fits the answering node, and nodes that share a machine.
+                    let own = listener.hosts(seenFrom: management)
+                    let hosts = node == overview.node ? [management.host] + own : own + [management.host]
                     for url in hosts.compactMap({ try? EndpointURL("\(scheme)://\($0):\(port)") })
                     where url.user == nil && url.path.isEmpty && !urls.contains(url) {
                         urls.append(url)
@@ -67,19 +69,17 @@ extension MetricsAddresses {
             return urls.isEmpty ? nil : Target(node: node, urls: Array(urls.prefix(6)))
         }
     }
+}
 
-    /// The hosts at which a listener may be reached. Its address is usually a wildcard, and the host in a node's name
-    /// may be known only inside the cluster. The host of the management API fits the answering node, and nodes that
-    /// share a machine.
-    private static func hosts(of listener: Listener, isAnswering: Bool, _ management: EndpointURL) -> [String] {
-        let address = listener.ipAddress.flatMap { ["", "0.0.0.0", "::"].contains($0) ? nil : $0 }
-        let name = listener.node?.split(separator: "@").last.map(String.init)
+extension Listener {
+    /// The hosts at which it may be reached, as a URL has them. Its address is usually a wildcard, and the host in a
+    /// node's name may be known only inside the cluster.
+    func hosts(seenFrom management: EndpointURL) -> [String] {
+        let address = ipAddress.flatMap { ["", "0.0.0.0", "::"].contains($0) ? nil : $0 }
+        let name = node?.split(separator: "@").last.map(String.init)
         // The loopback address of another machine would lead to this one.
-        let own = [address, name].compactMap { $0 }.filter {
-            management.hostName.isLoopback || !HostName($0).isLoopback
-        }
-        let hosts = own.map { $0.contains(":") ? "[\($0)]" : $0 }
-        return isAnswering ? [management.host] + hosts : hosts + [management.host]
+        return [address, name].compactMap { $0.map(HostName.init) }
+            .filter { management.hostName.isLoopback || !$0.isLoopback }.map(\.inURL)
     }
 }
 

@@ -9,6 +9,12 @@ import POSIX
 struct MetricsReader {
     private typealias Bytes = UnsafeRawBufferPointer
 
+    /// What is read, as the query of the request.
+    enum Family: String {
+        case counts = "family=queue_coarse_metrics&family=queue_consumer_count"
+        case raft = "family=ra_metrics"
+    }
+
     /// Two names of 255 bytes, each byte escaped, fit twice.
     private static let maxLineLength = 2_048
 
@@ -16,6 +22,10 @@ struct MetricsReader {
     private(set) var node: String?
     /// Why the counts cannot be used; nil if they can.
     private(set) var problem: String?
+
+    let family: Family
+    /// The Raft term of each quorum queue that has a member on the node.
+    private(set) var terms: [QueueID: Int] = [:]
 
     /// Queues of other vhosts are skipped: Prometheus has no login, and reports all.
     private let vhosts: Set<ExactName>
@@ -31,7 +41,8 @@ struct MetricsReader {
     private var hasQueues = false
 
     /// `hasEscapes` is false for RabbitMQ 3.10, which writes names as they are, as LavinMQ 2.9 does.
-    init(vhosts: Set<ExactName>, hasEscapes: Bool = true) {
+    init(_ family: Family = .counts, vhosts: Set<ExactName>, hasEscapes: Bool = true) {
+        self.family = family
         self.vhosts = vhosts
         self.hasEscapes = hasEscapes
     }
@@ -80,6 +91,12 @@ struct MetricsReader {
             // LavinMQ holds no messages back.
             guard let (metric, labels) = Self.metric(rest), metric != .total else { return }
             record(metric, line.count > Self.maxLineLength ? nil : Labels(queueFirst: labels))
+        } else if let labels = line.after("rabbitmq_detailed_raft_term{").flatMap({ Labels($0) }) {
+            // The line of the metadata store names no queue.
+            guard let vhost = labels.vhost?.text, let queue = labels.queue?.text, vhosts.contains(vhost.exact),
+                terms.count < QueueCounts.maxSize
+            else { return }
+            terms[QueueID(vhost: vhost, name: queue)] = labels.count
         } else if let labels = line.after("rabbitmq_identity_info{") {
             node = Labels(labels)?.node?.text
         }

@@ -12,6 +12,7 @@ final class MetricsScraper: Sendable {
         var node: String?
         var entries: [QueueCounts.Entry]
         var replyTime: Duration
+        var terms: [QueueID: Int] = [:]
     }
 
     /// Why a node's counts are missing, for a person.
@@ -35,6 +36,8 @@ final class MetricsScraper: Sendable {
     private let tls: TLSConfiguration
     private let proxies: ProxyRules
     private let links = Mutex<[MetricsAddresses.Target: Link]>([:])
+    /// The node that has last answered at each address.
+    private let places = Mutex<[MetricsAddresses.Target: String]>([:])
 
     init(_ addresses: MetricsAddresses, management: EndpointURL, tls: TLSConfiguration, proxies: ProxyRules) {
         self.addresses = addresses
@@ -67,14 +70,7 @@ final class MetricsScraper: Sendable {
                     : "enable the plugin rabbitmq_prometheus")
         }
         let nodes = overview.listeningNodes
-        let isRabbitMQ310 = overview.warrenVersion == nil && overview.rabbitmqVersion?.hasPrefix("3.10.") == true
-        let reader = MetricsReader(vhosts: vhosts, hasEscapes: !isRabbitMQ310)
-        let results = await withTaskGroup(of: (Int, Result<NodeMetrics, Failure>).self) { group in
-            for (place, target) in targets.enumerated() {
-                group.addTask { (place, await self.ask(target, among: nodes, with: reader, only: vhost)) }
-            }
-            return await group.reduce(into: []) { $0.append($1) }.sorted { $0.0 < $1.0 }.map(\.1)
-        }
+        let results = await ask(targets, .counts, overview, vhosts: vhosts, only: vhost)
         var readings: [NodeMetrics] = []
         var missing: [QueueCounts.Missing] = []
         for (target, result) in zip(targets, results) {
@@ -86,6 +82,35 @@ final class MetricsScraper: Sendable {
         }
         guard !readings.isEmpty else { throw Failure(reason: missing[0].reason) }
         return QueueCounts(readings, missing: nodes.isEmpty ? missing : absent(of: nodes, readings, missing))
+    }
+
+    /// The answers of some nodes. A named address is asked too until it is known to lead to another node.
+    func readings(
+        _ family: MetricsReader.Family, on nodes: [String], _ overview: Overview, vhosts: Set<ExactName>
+    ) async -> [NodeMetrics] {
+        let known = places.withLock { $0 }
+        let targets = addresses.targets(overview, from: management).filter {
+            ($0.node ?? known[$0]).map(nodes.contains) ?? true
+        }
+        return await ask(targets, family, overview, vhosts: vhosts, only: nil).compactMap { try? $0.get() }
+            .filter { $0.node.map(nodes.contains) == true }
+    }
+
+    /// Asks all at once. The results have the order of the targets.
+    private func ask(
+        _ targets: [MetricsAddresses.Target], _ family: MetricsReader.Family, _ overview: Overview,
+        vhosts: Set<ExactName>, only vhost: String?
+    ) async -> [Result<NodeMetrics, Failure>] {
+        let isRabbitMQ310 = overview.warrenVersion == nil && overview.rabbitmqVersion?.hasPrefix("3.10.") == true
+        let (reader, nodes) = (
+            MetricsReader(family, vhosts: vhosts, hasEscapes: !isRabbitMQ310), overview.listeningNodes
+        )
+        return await withTaskGroup(of: (Int, Result<NodeMetrics, Failure>).self) { group in
+            for (place, target) in targets.enumerated() {
+                group.addTask { (place, await self.ask(target, among: nodes, with: reader, only: vhost)) }
+            }
+            return await group.reduce(into: []) { $0.append($1) }.sorted { $0.0 < $1.0 }.map(\.1)
+        }
     }
 
     /// The nodes that have not answered, each with its own failure or else with that of a named address.
@@ -120,6 +145,7 @@ final class MetricsScraper: Sendable {
                     throw Failure(reason: "\(transport.address) belongs to \(reading.node ?? "another broker")")
                 }
                 links.withLock { $0[target] = .open(transport) }
+                places.withLock { $0[target] = reading.node }
                 return .success(reading)
             } catch {
                 first = first ?? error
@@ -148,8 +174,7 @@ final class MetricsScraper: Sendable {
         let sink = Sink(reader)
         var request = Transport.Request(
             method: .GET,
-            path: "/metrics/detailed?family=queue_coarse_metrics&family=queue_consumer_count"
-                + (vhost.map { "&vhost=\($0.percentEncoded)" } ?? ""),
+            path: "/metrics/detailed?" + reader.family.rawValue + (vhost.map { "&vhost=\($0.percentEncoded)" } ?? ""),
             resource: "the metrics")
         request.sink = { piece in sink.reader.withLock { reader in piece.withUnsafeReadableBytes { reader.read($0) } } }
         let began = ContinuousClock.now
@@ -161,7 +186,10 @@ final class MetricsScraper: Sendable {
         let replyTime = ContinuousClock.now - began
         let (reading, problem) = sink.reader.withLock { reader in
             let name = reader.node ?? node
-            return (NodeMetrics(node: name, entries: reader.finish(as: name), replyTime: replyTime), reader.problem)
+            let entries = reader.finish(as: name)
+            return (
+                NodeMetrics(node: name, entries: entries, replyTime: replyTime, terms: reader.terms), reader.problem
+            )
         }
         if let problem { throw Failure(reason: "\(transport.address): \(problem)") }
         return reading

@@ -28,6 +28,8 @@ public enum EndpointError: Error, Hashable, Sendable {
     case malformed(_ what: String)
     /// The caller gave up waiting.
     case cancelled
+    /// The console plays a recording, which lacks this.
+    case notRecorded
 }
 
 extension EndpointError {
@@ -100,6 +102,8 @@ extension EndpointError: CustomStringConvertible {
                 "the reply was not understood: \(what); check that this is a management API"
             case .cancelled:
                 "the request was cancelled"
+            case .notRecorded:
+                "the recording does not have this"
             }
         return String(text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : Character($0) })
     }

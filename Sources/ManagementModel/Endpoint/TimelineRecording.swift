@@ -107,7 +107,9 @@ public struct ClusterTimeline: Hashable, Sendable, Codable {
             case nodeServing = "node_serving"
             /// A node cannot reach a majority and closed its clients' connections.
             case minority
-            /// Fault injection isolated a node, or cut or slowed a link.
+            /// A node went into maintenance mode.
+            case drained
+            /// A node was cut off from the others, or fault injection cut or slowed a link.
             case cut
             /// The node or link was healed.
             case healed

@@ -15,6 +15,7 @@ extension ClusterTimeline.Event {
         case .nodeUp: return text.isEmpty ? "starts" : text
         case .nodeServing: base = "serves again"
         case .minority: base = "cannot reach a majority, closes client connections"
+        case .drained: base = "goes into maintenance"
         case .cut: base = text.contains("link") ? "" : "cut off"
         case .healed: base = text.contains("link") ? "" : "its links work again"
         case .leaderLost: base = "leader lost"
@@ -34,8 +35,13 @@ extension Loss {
     /// The text of the `nodeDown` event of a node that was drained first.
     static let maintenanceStop = "stopped for maintenance"
 
+    /// The text of the `nodeDown` event of a node that no longer answers.
+    static let silence = "went silent"
+
     /// Texts of a `nodeDown` event that can follow the node's name.
-    private static let verbs: Set<String> = ["crashed", "lost its power", "paused", "stopped", maintenanceStop]
+    private static let verbs: Set<String> = [
+        "crashed", "lost its power", "paused", "stopped", maintenanceStop, silence,
+    ]
 
     /// The verb that follows the subject's name: "crashed", "lost its leader". `state`: the state of the node now.
     public func verb(_ state: FaultState.State?) -> String {
@@ -45,7 +51,7 @@ extension Loss {
             switch state {
             case .crashed: "crashed"
             case .paused: "paused"
-            case .running, .minority, .starting, .down, .draining, .stopped, nil: "went down"
+            case .running, .minority, .starting, .down, .draining, .stopped, .silent, .cutOff, nil: "went down"
             }
         case .cut where cause.text.hasSuffix(": slow"): "has a slow link"
         case .cut: cause.text.contains("link") ? "lost a link" : "was cut off"

@@ -212,7 +212,9 @@ extension FailoverRecording {
                 if event.kind == .unavailable { spans[spans.count - 1].isDown = true }
             case .leaderElected, .promoted, .available:
                 if let last = spans.indices.last, spans[last].found == nil { spans[last].found = event }
-            case .nodeDown, .nodeUp, .nodeServing, .minority, .cut, .healed, .caughtUp, .dataLost, .mirrorLost: break
+            case .nodeDown, .nodeUp, .nodeServing, .minority, .cut, .healed, .caughtUp, .dataLost, .mirrorLost,
+                .drained:
+                break
             }
         }
         return spans

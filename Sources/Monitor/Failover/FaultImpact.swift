@@ -40,6 +40,9 @@ public struct FaultImpact: Hashable, Sendable {
         let members = queue.members ?? ([leader].compactMap { $0 } + mirrors)
         switch queue.type {
         case "quorum", "stream":
+            // A node may serve while its member does not: in maintenance, and soon after a start.
+            let missing = members.filter { queue.online?.contains($0) == false || before.drained.contains($0) }
+            let (before, after) = (before.without(missing), after.without(missing))
             guard before.anyReachesMajority(of: members) else { return }
             if !after.anyReachesMajority(of: members) {
                 losesMajority.append(queue.id)
@@ -68,14 +71,22 @@ private struct Reach: Hashable {
     private let all: [String]
     private var alive: Set<String>
     private var cuts: Set<Set<String>>
+    let drained: [String]
 
     init(nodes: [ClusterNode], links: [FaultState.Link]) {
         all = nodes.map(\.name)
         alive = Set(nodes.filter { $0.isServing || $0.state == .minority || $0.state == .starting }.map(\.name))
+        drained = nodes.filter { $0.state == .draining }.map(\.name)
         cuts = Set(links.filter(\.isCut).map { Set($0.between) })
     }
 
     mutating func remove(_ node: String) { alive.remove(node) }
+
+    func without(_ nodes: [String]) -> Reach {
+        var rest = self
+        rest.alive.subtract(nodes)
+        return rest
+    }
 
     mutating func cutOff(_ node: String) { for other in all where other != node { cut(node, other) } }
 

@@ -80,7 +80,9 @@ struct LaneHistory {
         // A single link that is cut leaves the node in the cluster.
         case .cut: event.text.contains("link") ? nil : (.other, .cutOff)
         case .healed: event.text.contains("link") ? nil : (.cutOff, .other)
-        case .leaderLost, .leaderElected, .promoted, .unavailable, .available, .caughtUp, .dataLost, .mirrorLost: nil
+        case .leaderLost, .leaderElected, .promoted, .unavailable, .available, .caughtUp, .dataLost, .mirrorLost,
+            .drained:
+            nil
         }
     }
 
@@ -89,7 +91,8 @@ struct LaneHistory {
         case .running, .draining: .other
         case .minority: .minority
         case .starting: .starting
-        case .paused, .crashed, .down, .stopped: .down
+        case .cutOff: .cutOff
+        case .paused, .crashed, .down, .stopped, .silent: .down
         }
     }
 
@@ -104,7 +107,9 @@ struct LaneHistory {
             switch event.kind {
             case .leaderElected, .promoted, .available: changes.append((event.at, event.node))
             case .leaderLost, .unavailable: changes.append((event.at, nil))
-            case .nodeDown, .nodeUp, .nodeServing, .minority, .cut, .healed, .caughtUp, .dataLost, .mirrorLost: break
+            case .nodeDown, .nodeUp, .nodeServing, .minority, .cut, .healed, .caughtUp, .dataLost, .mirrorLost,
+                .drained:
+                break
             }
         }
         let seen = queue.leaders.filter { seen in

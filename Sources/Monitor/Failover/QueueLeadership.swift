@@ -9,7 +9,7 @@ public struct ClusterPoll: Hashable, Sendable {
 }
 
 /// The leader of a queue and the state of its members at one moment.
-public struct QueueLeadership: Hashable, Sendable {
+public struct QueueLeadership: Hashable, Sendable, Codable {
     /// Which queue.
     public var id: QueueID
     /// "classic", "quorum" or "mirrored".
@@ -30,10 +30,15 @@ public struct QueueLeadership: Hashable, Sendable {
         id = queue.id
         let mirrors = queue.mirrors ?? []
         type = mirrors.isEmpty ? queue.type ?? "classic" : "mirrored"
-        self.replicas = replicas
         members = queue.members ?? ([queue.node].compactMap { $0 } + mirrors)
         leader = queue.isDown ? nil : queue.leader ?? queue.node
         online = queue.online ?? (queue.isDown ? [] : members)
+        apply(replicas)
+    }
+
+    /// Takes what the members report of themselves; nothing if there are no reports.
+    mutating func apply(_ replicas: [ReplicaStatus]) {
+        self.replicas = replicas
         if !replicas.isEmpty {
             let leading = replicas.filter { $0.state == "leader" }.max { ($0.term ?? 0) < ($1.term ?? 0) }
             (leader, term) = (leading?.node, leading?.term)

@@ -41,20 +41,22 @@ extension Resource {
         pace: { poller in
             // A leader is no statistic: each answer has the current leader.
             let isWatched = poller.isVisible(.timeline) || poller.isEmbedded
-            return Pace(minInterval: isWatched ? PollingLimits.leadershipInterval : PollingLimits.minRemoteListInterval)
+            let least = isWatched ? PollingLimits.leadershipInterval : PollingLimits.minRemoteListInterval
+            // RabbitMQ writes a line to its log for each request, and each queue is one.
+            let isLogged = poller.lastCapabilities?.product == .rabbitMQ
+            return Pace(minInterval: max(least, isLogged ? .milliseconds(500) * (poller.watched.count + 1) : .zero))
         },
         query: { poller in
             let queues = poller.watched
-            guard !queues.isEmpty else { return nil }
+            guard !queues.isEmpty, !poller.care.hasLeaders else { return nil }
             return Query(queues) { call throws(EndpointError) in
                 try await ClusterPoll.ask(call.endpoint, about: queues)
             } keep: { core, seen, now in
                 core.state.leadership.value = seen.queues
                 core.state.leadershipRequestedFor = queues
-                core.record(.leadership, at: now) { log, poll in
-                    log.see(seen.nodes, poll)
-                    log.see(seen.queues, asked: queues, poll)
-                }
+                let poll = core.poll(of: .leadership, at: now)
+                core.see(seen.nodes, poll, at: now)
+                core.record(at: now) { $0.see(seen.queues, asked: queues, poll) }
             }
         })
 }

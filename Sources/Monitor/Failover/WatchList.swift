@@ -30,8 +30,8 @@ struct WatchList: Hashable, Sendable {
     /// Queues whose publishers do not ask for confirms.
     private var silent: Set<QueueID> = []
     private var listsWithTraffic = 0
-    /// The queue of a probe, which is watched before all others.
-    var canary: QueueID?
+    /// The queues of a probe, which are watched before all others.
+    var probed: [QueueID] = []
 
     init(places: Int = ClusterTimeline.watchedMax) { self.places = places }
 
@@ -40,7 +40,7 @@ struct WatchList: Hashable, Sendable {
 
     /// The watched queues, the most important first.
     var queues: [QueueID] {
-        let first = [canary].compactMap { $0 }
+        let first = probed
         let wanted = unique(first + hit.filter { !removed.contains($0) } + (chosen ?? offered))
         let kept = unique(first + wanted.filter(added.contains) + wanted).prefix(ClusterTimeline.watchedMax)
         return wanted.filter(kept.contains)

@@ -66,13 +66,11 @@ public struct History: Sendable {
         }
     }
 
-    /// The history up to a time, for looking back.
-    public func until(_ time: Duration) -> History {
-        var past = self
-        past.overview = overview.prefix(while: { $0.time <= time })
-        past.queues = queues.mapValues { $0.until(time) }
-        past.objects = objects.mapValues { ring in ring.prefix(while: { $0.time <= time }) }
-        return past
+    /// Adds the samples of a state that are newer than those of the one before, to make a history from a recording.
+    public mutating func replay(_ state: MonitorState, after earlier: MonitorState?) {
+        if let (overview, time) = state.overview.news(since: earlier?.overview) { _ = record(overview, at: time) }
+        if let (nodes, time) = state.nodes.news(since: earlier?.nodes) { record(nodes: nodes, at: time) }
+        if let (page, time) = state.queues.news(since: earlier?.queues) { _ = record(page.items, at: time) }
     }
 
     /// How many queues are remembered.
@@ -133,12 +131,6 @@ private struct QueueHistory: Sendable {
     var points = Ring<QueuePoint>(capacity: History.queueCapacity)
     var lastSeen: Duration = .zero
     private var counters: (time: Duration, stats: MessageStats)?
-
-    func until(_ time: Duration) -> QueueHistory {
-        var past = self
-        past.points = points.prefix(while: { $0.time <= time })
-        return past
-    }
 
     mutating func record(countsOf sample: QueueInfo, at time: Duration) {
         var point = QueuePoint(sample, at: time)

@@ -1,10 +1,11 @@
-import ManagementModel
+public import ManagementModel
 
 extension MessageStats {
     /// Two samples closer than this give no rate worth showing.
     private static let shortestSpan: Duration = .milliseconds(100)
 
-    private static var counters: [WritableKeyPath<MessageStats, Measured?>] {
+    /// Every counter, in an order that recordings rely on.
+    public static var counters: [WritableKeyPath<MessageStats, Measured?>] {
         [
             \.publish, \.confirm, \.deliver, \.deliverNoAck, \.get, \.getNoAck, \.getEmpty, \.deliverGet, \.ack,
             \.redeliver, \.returnUnroutable, \.dropUnroutable,

@@ -9,8 +9,8 @@ struct MonitorCore: Sendable {
         case started
         case woken
         case finished(Int, Result<any Sendable, EndpointError>)
-        case probe(QueueID?)
-        case probed(ProbeReport, at: Duration)
+        case heard(NodeWatch.Question, NodeWatch.Answer)
+        case probed(ProbeReading)
     }
 
     var poller: Poller
@@ -20,18 +20,25 @@ struct MonitorCore: Sendable {
     /// The chart whose kept samples were requested last.
     var askedChart: ChartSubject?
     private var watchList = WatchList()
-    private var leadershipLog = LeadershipLog()
-    /// Wall-clock time at time 0 of the monitor, seconds since 1970.
-    private let wallClock: Double
+    var leadershipLog = LeadershipLog()
+    var nodeWatch: NodeWatch
+    /// Whether the endpoints can ask single nodes, and the monitor runs long enough for that.
+    var mayAskNodes = false
+    /// When a node last reported the members of a queue.
+    var membersReadAt: Duration?
+    var recountUntil = Duration.zero
+    /// The hash of the last answer for each list that the broker may repeat.
+    var fingerprints: [Resource: Int] = [:]
 
     init(
         addresses: [String], interval: Duration, visible: Set<Resource>, queues: QueuePageRequest,
         wallClock: Double = 0
     ) {
-        self.wallClock = wallClock
+        nodeWatch = NodeWatch(endpoints: addresses.count)
         poller = Poller(
             endpoints: addresses.count, interval: interval, visible: visible, page: queues)
         state = MonitorState(endpoints: addresses, queues: queues)
+        state.wallClock = wallClock
         refreshState(at: .zero)
     }
 
@@ -40,7 +47,7 @@ struct MonitorCore: Sendable {
 
     /// Applies an event and updates the state. The caller must execute the returned actions.
     mutating func apply(_ event: Event, at now: Duration) -> [Poller.Action] {
-        let actions = actions(for: event, at: now) + followFocus(at: now)
+        let actions = actions(for: event, at: now) + followFocus(at: now) + followNodes(at: now)
         refreshState(at: now)
         return actions
     }
@@ -49,13 +56,17 @@ struct MonitorCore: Sendable {
         switch event {
         case .command(let command): return actions(for: command, at: now)
         case .started, .woken: return poller.wake(at: now)
-        case .probe(let queue):
-            state.probe = queue.map { ProbeState($0, at: now) }
-            watchList.canary = queue
+        case .heard(let question, let answer):
+            hear(question, answer, at: now)
             return followWatchList(at: now)
-        case .probed(let report, let time):
-            state.probe?.apply(report, at: time)
-            return []
+        case .probed(let reading):
+            let isNew = reading.queues.count != state.probe?.queues.count || reading.hasEnded
+            state.probe = reading
+            record(at: now) { _ in }
+            watchList.probed =
+                reading.hasEnded ? [] : reading.queues.map { QueueID(vhost: reading.name.vhost, name: $0.name) }
+            // The list of queues shows who leads those of the probe.
+            return followWatchList(at: now) + (isNew ? poller.apply(.refresh, at: now) : [])
         case .finished(let id, .failure(let error)):
             let endpoint = poller.endpoint
             let hasOwnClock = poller.recordsTimeline
@@ -63,6 +74,7 @@ struct MonitorCore: Sendable {
             if poller.endpoint != endpoint { moved(hasOwnClock: hasOwnClock) }
             return actions
         case .finished(let id, .success(let answer)):
+            if isRepeated(answer, of: id, at: now) { return poller.finish(id, .failed(.repeatedAnswer), at: now) }
             let outcome = (answer as? EndpointCapabilities).map(Poller.Outcome.capabilities) ?? .reply
             var actions = poller.finish(id, outcome, at: now)
             let planned = poller.countsInterval
@@ -117,6 +129,7 @@ struct MonitorCore: Sendable {
     private mutating func forgetCluster() {
         state.recording = FailoverRecording()
         leadershipLog = LeadershipLog()
+        state.evidence = NodeEvidence()
     }
 
     /// Whether these nodes belong to another cluster: none of them was in the last node list.
@@ -131,8 +144,18 @@ struct MonitorCore: Sendable {
         if areOfAnotherCluster(nodes) { forgetCluster() }
         state.nodes.value = nodes.sorted { $0.name < $1.name }
         watchAffectedQueues()
-        record(.nodes, at: now) { log, poll in log.see(nodes, poll) }
+        see(nodes, poll(of: .nodes, at: now), at: now)
         state.history.record(nodes: nodes, at: now)
+    }
+
+    mutating func see(_ nodes: [NodeInfo], _ poll: LeadershipLog.Poll, at now: Duration) {
+        if asksNodes {
+            see(NodeSignal.Answer(nodes), from: nodeWatch.node(at: poller.endpoint) ?? "", poll, at: now)
+        } else {
+            state.evidence = NodeEvidence()
+        }
+        let judged = state.evidence.nodes
+        record(at: now) { $0.see(nodes, judged: judged, poll) }
     }
 
     mutating func keep(_ answer: Page<QueueInfo>, for asked: QueuePageRequest, at now: Duration) {
@@ -141,8 +164,7 @@ struct MonitorCore: Sendable {
         if page.isWhole || page.isUnsorted, let sort = asked.sort {
             page.items = page.items.sorted(by: sort, descending: asked.descending)
         }
-        state.queues.value = page
-        state.listedQueues = asked
+        (state.queues.value, state.listedQueues, state.depthsReadAt) = (page, asked, nil)
         counting.size.listed = page.totalCount
         forgetCounts()
         watch(page, asked, as: .queues, at: now)
@@ -168,27 +190,35 @@ struct MonitorCore: Sendable {
     ) {
         watchList.offer(page, asked)
         watchAffectedQueues()
-        guard !poller.isVisible(.leadership) else { return }
-        let watched = watchList.queues
-        record(resource, at: now) { log, poll in log.learn(page.items, watched: watched, poll) }
+        let (watched, witnesses, poll) = (watchList.queues, witnesses, poll(of: resource, at: now))
+        if !witnesses.isEmpty {
+            // The nodes tell of the quorum queues, and the list of the others.
+            let seen = page.items.filter { watched.contains($0.id) && !witnesses.contains($0.id) }
+            record(at: now) { $0.see(seen.map { QueueLeadership($0) }, asked: seen.map(\.id), among: watched, poll) }
+        } else if !poller.isVisible(.leadership) {
+            record(at: now) { $0.learn(page.items, watched: watched, poll) }
+        }
     }
 
-    private mutating func watchAffectedQueues() {
+    mutating func watchAffectedQueues() {
         let down = state.clusterNodes.filter { !$0.isServing }.map(\.name)
         watchList.findAffected(state.queues.value?.items ?? [], down: Set(down))
     }
 
+    /// The times of the request whose answer has just come.
+    func poll(of resource: Resource, at now: Duration) -> LeadershipLog.Poll {
+        LeadershipLog.Poll(endedAt: now, after: poller[resource].replyTime)
+    }
+
     /// Adds an answer to the recording, unless the endpoint records a timeline itself.
-    mutating func record(
-        _ resource: Resource, at now: Duration, _ see: (inout LeadershipLog, LeadershipLog.Poll) -> Void
-    ) {
+    mutating func record(at now: Duration, _ see: (inout LeadershipLog) -> Void) {
         guard !poller.recordsTimeline else { return }
-        see(&leadershipLog, LeadershipLog.Poll(endedAt: now, after: poller[resource].replyTime))
-        state.probe?.fill(until: now)
+        see(&leadershipLog)
         state.recording.merge(
-            leadershipLog.timeline(at: now, wallClock: wallClock + now / .seconds(1), probe: state.probe),
+            leadershipLog.timeline(at: now, wallClock: state.wallClock + now / .seconds(1), probe: state.probe),
             isPolled: true)
-        state.recording.precision = poller.effectiveInterval(.leadership) / .milliseconds(1)
+        let interval = poller.care.hasLeaders ? PollingLimits.leadershipInterval : poller.effectiveInterval(.leadership)
+        state.recording.precision = interval / .milliseconds(1)
     }
 
     /// Sorts the loaded queues at once if they are the whole list and only the order changed. A part of the list is not
@@ -218,6 +248,11 @@ struct MonitorCore: Sendable {
         state.watchedByUser = watchList.added
         for resource in poller.resources {
             if let path = resource.sample() { poller.update(&state[keyPath: path], of: resource, at: now) }
+        }
+        if poller.care.hasLeaders {
+            let isLate = !poller.isPaused && membersReadAt.map { now - $0 > .seconds(10) } == true
+            state.leadership = Sample(value: leadershipLog.leaderships, sampledAt: membersReadAt, isStale: isLate)
+            state.leadershipRequestedFor = poller.watched
         }
         if state.queues.value == nil { forgetCounts() }
         state.hasManyQueues = hasManyQueues

@@ -20,13 +20,15 @@ public struct PolledList<Value: Sendable>: Sendable {
     ///   - isSupported: Whether an endpoint has this list. Otherwise the list is never requested.
     ///   - minInterval: For a list that costs the broker much and changes seldom. A manual refresh does not wait.
     ///   - isPolledWhileHidden: Whether polling goes on, less often, once the list has been shown.
+    ///   - isCachedByBroker: Whether RabbitMQ repeats an answer that a silent node has delayed. A repeated one counts as
+    ///     refused, so that it keeps its true age.
     ///   - rowCount: The size of an answer, for ``MonitorState/rowCount``.
     ///   - fetch: Requests the list of a vhost, or of all vhosts.
     ///   - receive: Changes each answer before it is stored, such as by comparing it with the previous one, or adds to
     ///     the history.
     public init(
         _ name: String, isSupported: @escaping @Sendable (EndpointCapabilities) -> Bool = { _ in true },
-        minInterval: Duration = .zero, isPolledWhileHidden: Bool = false,
+        minInterval: Duration = .zero, isPolledWhileHidden: Bool = false, isCachedByBroker: Bool = false,
         rowCount: @escaping @Sendable (Value) -> Int = { _ in 0 },
         fetch: @escaping @Sendable (any Inspecting, _ vhost: String?) async throws(EndpointError) -> Value,
         receive: @escaping @Sendable (inout Value, _ previous: Value?, inout History, _ now: Duration) -> Void = {
@@ -37,7 +39,7 @@ public struct PolledList<Value: Sendable>: Sendable {
         self.key = key
         resource = Resource(
             name, sample: \.[list: key], demand: isPolledWhileHidden ? .always : .whileVisible, isPerVhost: true,
-            isSupported: isSupported,
+            isCachedByBroker: isCachedByBroker, isSupported: isSupported,
             pace: { .list($0, minInterval: minInterval) },
             query: { poller in
                 let vhost = poller.page.vhost
@@ -75,7 +77,7 @@ extension MonitorState {
     }
 
     fileprivate subscript(list key: ListKey) -> Sample<any Sendable> {
-        get { lists[key] ?? Sample() }
+        get { lists[key] ?? Sample(error: isRecorded ? .notRecorded : nil) }
         set { lists[key] = newValue }
     }
 }

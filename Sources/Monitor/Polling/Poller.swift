@@ -40,6 +40,20 @@ struct Poller: Sendable {
         case keep(Request)
         /// Call ``Poller/wake(at:)`` at this time, instead of at any time named before.
         case wake(at: Duration)
+        /// Ask a node, for the ``NodeWatch``.
+        case ask(NodeWatch.Question)
+        /// Like ``wake(at:)``, on a timer of the ``NodeWatch``.
+        case wakeNodes(at: Duration)
+    }
+
+    /// What the state of the cluster demands.
+    struct Care: Equatable, Sendable {
+        /// Every list hangs, so only that of the nodes is requested. Each other request would pile up in the broker.
+        var holdsLists = false
+        /// The statistics may count a queue twice.
+        var recounts = false
+        /// The leaders of the watched queues are known without a request of the poller.
+        var hasLeaders = false
     }
 
     /// The polling state of one resource.
@@ -55,6 +69,8 @@ struct Poller: Sendable {
         /// Due at once: at the start, after a manual refresh, or because the request changed.
         var isForced = true
         var notBefore: Duration = .zero
+        /// Until when the broker may repeat an old answer; set while its request hangs.
+        var suspectUntil: Duration?
     }
 
     let endpointCount: Int
@@ -64,13 +80,16 @@ struct Poller: Sendable {
     private(set) var capabilities: EndpointCapabilities?
     // What the commands have set.
     private(set) var isPaused = false
-    private var isResting = false
+    private(set) var isResting = false
     private(set) var interval: Duration
     private var visible: Set<Resource> = []
     private(set) var page: QueuePageRequest
     private(set) var selected: QueueID?
     private(set) var opened: DetailTarget?
     private(set) var watched: [QueueID] = []
+
+    private(set) var care = Care()
+    private var heldSince = Duration.zero
 
     /// The lists that panels have shown so far, by name.
     private var lists: [Resource] = []
@@ -161,6 +180,42 @@ struct Poller: Sendable {
         return true
     }
 
+    /// Follows the state of the cluster, and turns to another endpoint if one is named.
+    mutating func take(_ new: Care, endpoint other: Int?, at now: Duration) -> [Action] {
+        guard new != care || other != nil else { return [] }
+        if new.hasLeaders != care.hasLeaders { reset(.leadership) }
+        if new.holdsLists, !care.holdsLists {
+            heldSince = now
+            for resource in lists where resource.isCachedByBroker && self[resource].inFlight != nil {
+                self[resource].suspectUntil = .zero
+            }
+        }
+        if care.holdsLists, !new.holdsLists {
+            for resource in resources {
+                // RabbitMQ keeps an answer five times as long as it took (`management_db_cache_multiplier`).
+                if self[resource].suspectUntil == .zero { self[resource].suspectUntil = now + (now - heldSince) * 6 }
+                (self[resource].failures, self[resource].error, self[resource].notBefore) = (0, nil, .zero)
+            }
+            forceAll()
+        }
+        care = new
+        if let other {
+            turn(to: other)
+            self[.capabilities] = Slot()
+        }
+        // Asking for them would hang too, and the nodes of a cluster can do the same.
+        if care.holdsLists, capabilities == nil {
+            (capabilities, connectionFailures) = (lastCapabilities, 0)
+            forceAll()
+        }
+        return dispatch(at: now)
+    }
+
+    /// The resource of a request in flight whose answer may be an old one.
+    func suspect(_ id: Int, at now: Duration) -> Resource? {
+        lists.first { self[$0].inFlight?.id == id && self[$0].suspectUntil ?? .zero > now }
+    }
+
     /// Sends a query once, and not again if it fails.
     mutating func askOnce(_ resource: Resource, _ query: Query, at now: Duration) -> [Action] {
         errands[resource] = query
@@ -214,6 +269,8 @@ struct Poller: Sendable {
         switch (resource, error) {
         case (_, .unreachable), (_, .unauthorized), (.capabilities, _):
             loseEndpoint(error, at: now)
+        case (_, .timedOut) where care.holdsLists:
+            break
         case (.overview, .server) where endpointCount == 1:
             // There is no other endpoint, and this one may still send its timeline: a Warren whose node is paused answers
             // everything else with 503.
@@ -239,10 +296,7 @@ struct Poller: Sendable {
     private mutating func loseEndpoint(_ error: EndpointError, at now: Duration) {
         connectionFailures += 1
         connectionError = error
-        capabilities = nil
-        endpoint = (endpoint + 1) % endpointCount
-        for resource in resources { (self[resource].inFlight, self[resource].keptFrom) = (nil, nil) }
-        errands = [:]
+        turn(to: (endpoint + 1) % endpointCount)
         var wait: Duration = .zero
         if connectionFailures >= endpointCount { wait = max(interval, PollingLimits.minRetry) }
         switch error {
@@ -256,6 +310,11 @@ struct Poller: Sendable {
         self[.capabilities].isForced = false
         self[.capabilities].startedAt = nil
         self[.capabilities].notBefore = now + wait
+    }
+
+    private mutating func turn(to other: Int) {
+        (endpoint, capabilities, errands) = (other, nil, [:])
+        for resource in resources { (self[resource].inFlight, self[resource].keptFrom) = (nil, nil) }
     }
 
     private mutating func forceAll() {
@@ -319,6 +378,7 @@ struct Poller: Sendable {
     private func query(_ resource: Resource) -> Query? {
         guard capabilities.map(resource.isSupported) != false else { return nil }
         if resource.demand == .whileVisible, !isVisible(resource) { return nil }
+        if care.holdsLists, resource != .nodes, resource != .capabilities { return nil }
         return errands[resource] ?? resource.query(self)
     }
 

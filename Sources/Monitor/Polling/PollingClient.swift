@@ -37,10 +37,11 @@ public final class PollingClient: Sendable {
 
     /// A client that polls nothing until ``run()``. There must be at least one endpoint; the first is tried first.
     /// Without `countsQueues`, the broker makes the page of queues however many there are: see ``CountedQueues``.
+    /// Without `asksNodes`, the state of the nodes comes only from their list.
     public init(
         endpoints: [Endpoint], interval: Duration = PollingLimits.defaultInterval,
         visible: Set<Resource> = [.overview, .nodes, .queues],
-        queues: QueuePageRequest = QueuePageRequest(), countsQueues: Bool = true,
+        queues: QueuePageRequest = QueuePageRequest(), countsQueues: Bool = true, asksNodes: Bool = true,
         publish: @escaping @Sendable (MonitorState) -> Void
     ) {
         self.endpoints = endpoints
@@ -50,6 +51,7 @@ public final class PollingClient: Sendable {
             addresses: endpoints.map(\.address), interval: interval, visible: visible, queues: queues,
             wallClock: Date().timeIntervalSince1970)
         core.counting.isAllowed = countsQueues
+        core.mayAskNodes = asksNodes && endpoints.allSatisfy { $0 is any NodeAsking }
         initial = core
         (events, inbox) = AsyncStream.makeStream()
     }
@@ -66,21 +68,17 @@ public final class PollingClient: Sendable {
         inbox.yield(.command(command))
     }
 
-    /// Starts a probe on a canary queue, or with nil only ends the running one. Returns after the old probe has ended.
-    public func probe(_ probe: (any ConfirmProbing)?, on queue: QueueID?) async {
+    /// Starts a probe with a name, or with nil only ends the running one. Returns after the old probe has ended.
+    public func probe(_ probe: (any ConfirmProbing)?, named name: QueueID?) async {
         let (inbox, origin) = (inbox, origin)
         let old = probing.withLock { task in
             let old = task
             old?.cancel()
             task = Task {
-                // A probe deletes its queue when it ends, and the next probe may use a queue of the same name.
+                // A probe deletes its queues when it ends, and the next probe may use the same names.
                 await old?.value
-                inbox.yield(.probe(probe == nil ? nil : queue))
-                guard let probe, let queue else { return }
-                await probe.run(queue) { report in
-                    let time = if case .confirmed(let instant) = report { instant } else { ContinuousClock.now }
-                    inbox.yield(.probed(report, at: origin.duration(to: time)))
-                }
+                guard let probe, let name else { return }
+                await probe.run(name, origin: origin) { inbox.yield(.probed($0)) }
             }
             return old
         }
@@ -91,12 +89,13 @@ public final class PollingClient: Sendable {
     public func run() async {
         await withDiscardingTaskGroup { group in
             var core = initial
-            var timer: Task<Void, Never>?
+            var timers: (poller: Task<Void, Never>?, nodes: Task<Void, Never>?)
+            var (nodesWake, publishedAt) = (Duration.zero, Duration.zero)
             inbox.yield(.started)
             for await event in events {
                 // Filtering all queues may take longer than typing the next letter.
                 if case .command(.focus(let focus)) = event, focus != latestFocus.withLock({ $0 }) { continue }
-                let before = core.staleness
+                let before = (core.staleness, core.state.evidence.nodes, core.state.recording.events.last)
                 let actions = core.apply(event, at: now)
                 current.withLock { $0 = core.poller.endpoint }
                 for action in actions {
@@ -104,15 +103,30 @@ public final class PollingClient: Sendable {
                     case .fetch(let request): group.addTask { await self.fetch(request) }
                     case .keep: break
                     case .wake(let time):
-                        timer?.cancel()
-                        timer = wakeTask(at: time)
+                        timers.poller?.cancel()
+                        timers.poller = wakeTask(at: time)
+                    case .ask(let question):
+                        group.addTask { [endpoints, inbox] in
+                            inbox.yield(.heard(question, await question.ask(endpoints[question.endpoint])))
+                        }
+                    case .wakeNodes(let time):
+                        guard time < nodesWake || nodesWake <= core.state.time else { break }
+                        timers.nodes?.cancel()
+                        (timers.nodes, nodesWake) = (wakeTask(at: time), time)
                     }
                 }
                 // Most timers only begin a request. For each state the console makes its rows and draws them.
-                if case .woken = event, core.staleness == before { continue }
+                // Most answers of single nodes change nothing either.
+                let isSame = before == (core.staleness, core.state.evidence.nodes, core.state.recording.events.last)
+                switch event {
+                case .woken where isSame: continue
+                case .heard where isSame && (!core.showsEachSecond || now - publishedAt < .milliseconds(900)): continue
+                default: publishedAt = now
+                }
                 publish(core.state)
             }
-            timer?.cancel()
+            timers.poller?.cancel()
+            timers.nodes?.cancel()
             group.cancelAll()
         }
     }

@@ -7,10 +7,13 @@ extension Resource {
     }
 
     /// Totals and rates of the broker.
-    public static let overview: Resource = Resource("overview", sample: \.overview.erased) { _ in
-        Query { call throws(EndpointError) in
-            try await call.endpoint.overview()
+    public static let overview: Resource = Resource("overview", sample: \.overview.erased) { poller in
+        let recounts = poller.care.recounts
+        return Query { call throws(EndpointError) in
+            let overview = try await call.endpoint.overview()
+            return recounts ? try await overview.recounted(at: call.endpoint) : overview
         } keep: { core, overview, now in
+            core.see(overview.node, at: core.poller.endpoint)
             core.state.overview.value = core.state.history.record(overview, at: now)
             // Counts from the management API come seldom, so the rows are read as often as the overview.
             if !core.counting.list.isFromPrometheus { core.counting.list.beginRound(at: now) }
@@ -37,8 +40,10 @@ extension Resource {
         query: { poller in
             let request = poller.page
             if poller.isCounting { return .counts(vhost: request.vhost) }
+            let recounts = poller.care.recounts
             return Query(request) { call throws(EndpointError) in
-                try await call.endpoint.queues(request)
+                let page = try await call.endpoint.queues(request)
+                return recounts ? try await page.recounted(request, at: call.endpoint) : page
             } keep: { core, page, now in
                 core.keep(page, for: request, at: now)
             }
@@ -52,8 +57,8 @@ extension Resource {
         } keep: { core, answer, now in
             var queue: QueueInfo = answer
             // RabbitMQ 4.3 still reports a classic queue as running after its node went down.
-            let home = core.state.nodes.value?.first { $0.name == queue.node }
-            if home?.running == false, !queue.isReplicated { queue.state = "down" }
+            let home = queue.node.flatMap { core.state.cluster[$0] }
+            if home?.isServing == false, !queue.isReplicated { queue.state = "down" }
             let isListed = core.state.queues.value?.items.contains { $0.id == queue.id } == true
             core.state.queue.value = core.state.history.record(detail: queue, at: now, asPoint: !isListed)
         }
@@ -85,4 +90,36 @@ extension Resource {
                 core.state.detail.value = detail
             }
         })
+}
+
+extension Overview {
+    /// The overview with the sums of the counts that the queues give themselves, if these fit one page.
+    fileprivate func recounted(at endpoint: any Inspecting) async throws(EndpointError) -> Self {
+        let size = EndpointCapabilities.largestPage
+        guard objectTotals.queues ?? .max <= size else { return self }
+        let queues = try await endpoint.queues(QueuePageRequest(pageSize: size, withStatistics: false)).items
+        func sum(_ count: (QueueInfo) -> Int?) -> Int { queues.compactMap(count).reduce(0, &+) }
+        var overview = self
+        overview.queueTotals.messages?.value = sum(\.messages)
+        overview.queueTotals.messagesReady?.value = sum(\.messagesReady)
+        overview.queueTotals.messagesUnacknowledged?.value = sum(\.messagesUnacknowledged)
+        return overview
+    }
+}
+
+extension Page<QueueInfo> {
+    /// The page with the counts that its quorum queues give themselves, in place of those from the statistics.
+    fileprivate func recounted(_ request: QueuePageRequest, at endpoint: any Inspecting) async throws(EndpointError)
+        -> Self
+    {
+        var (plain, page) = (request, self)
+        plain.withStatistics = false
+        let totals = Dictionary(try await endpoint.queues(plain).items.map { ($0.id, $0) }) { $1 }
+        for (place, queue) in items.enumerated() where queue.type == "quorum" {
+            guard let own = totals[queue.id], own.messages != nil else { continue }
+            (page.items[place].messages, page.items[place].messagesReady) = (own.messages, own.messagesReady)
+            page.items[place].messagesUnacknowledged = own.messagesUnacknowledged
+        }
+        return page
+    }
 }

@@ -21,6 +21,8 @@ public final class Resource: Hashable, Sendable, CustomStringConvertible {
     let demand: Demand
     /// Whether the answer belongs to the chosen vhost, and is dropped with that vhost.
     let isPerVhost: Bool
+    /// Whether RabbitMQ keeps a slow answer, and repeats it.
+    let isCachedByBroker: Bool
     let isSupported: @Sendable (EndpointCapabilities) -> Bool
     /// The sample that shows the age and the last error; nil if the state has none. A closure, because key paths
     /// are not `Sendable`.
@@ -31,7 +33,7 @@ public final class Resource: Hashable, Sendable, CustomStringConvertible {
 
     init(
         _ name: String, sample: @autoclosure @escaping @Sendable () -> SamplePath? = nil, demand: Demand = .always,
-        isPerVhost: Bool = false,
+        isPerVhost: Bool = false, isCachedByBroker: Bool = false,
         isSupported: @escaping @Sendable (EndpointCapabilities) -> Bool = { _ in true },
         pace: @escaping @Sendable (Poller) -> Pace = { .statistics($0) },
         query: @escaping @Sendable (Poller) -> Query?
@@ -40,6 +42,7 @@ public final class Resource: Hashable, Sendable, CustomStringConvertible {
         self.sample = sample
         self.demand = demand
         self.isPerVhost = isPerVhost
+        self.isCachedByBroker = isCachedByBroker
         self.isSupported = isSupported
         self.pace = pace
         self.query = query

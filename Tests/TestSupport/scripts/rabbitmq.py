@@ -13,7 +13,8 @@ Only as many brokers start at once as the machine has cores, also across program
 
 The nodes of a cluster are named rabbit1@localhost and so on. They may be killed, and this one does it too: the line
 `kill 2` on standard input kills the second node's processes (answer: `killed 2`), `start 2` starts it again with its
-data on its ports (answer, once it accepts connections: `started 2 pid=PID`).
+data on its ports (answer, once it accepts connections: `started 2 pid=PID`). `drain 2` puts it into maintenance mode,
+`alarm 2` raises its memory alarm and `clear 2` ends that (answer: `done 2`).
 """
 
 import argparse
@@ -36,6 +37,11 @@ ANSWER_SECONDS = 30
 POLL_SECONDS = 0.1
 ATTEMPTS = 3
 RESERVED = []
+CALLS = {
+    "drain": "rabbit_maintenance, drain, []",
+    "alarm": "vm_memory_monitor, set_vm_memory_high_watermark, [{absolute, 1}]",
+    "clear": "vm_memory_monitor, set_vm_memory_high_watermark, [0.6]",
+}
 
 
 class Stopped(Exception):
@@ -302,6 +308,13 @@ class Cluster:
                     node.kill()
                     self.begin(node)
                     starting[number] = node
+                else:
+                    subprocess.run(
+                        [f"{programs(self.home)}/erl", "-noshell", "-hidden", "-sname", "order@localhost", "-eval",
+                         f"ok = rpc:call('{node.name}', {CALLS[verb]}), halt()."],
+                        env={**os.environ, "HOME": self.home, "ERL_EPMD_PORT": str(self.epmd_port)}, cwd=self.home,
+                        stdin=subprocess.DEVNULL, stdout=sys.stderr, check=True)
+                    print(f"done {number}", flush=True)
             holder.commands.clear()
             for number, node in list(starting.items()):
                 if node.is_ready():

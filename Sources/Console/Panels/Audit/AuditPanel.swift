@@ -20,7 +20,7 @@ struct AuditPanel: Panel {
             items: { $0.monitor[AuditResults.list].map(\.page) }, ref: { $0.ref }, unlisted: { _ in nil },
             rows: { items, _ in items.map(auditRow) })
         listing.plural = "results"
-        listing.firstSortKey = 2
+        listing.firstOrder.key = 2
         return listing
     }()
 

@@ -60,7 +60,7 @@ struct ChannelsPanel: Panel {
 extension PolledList<Page<ChannelInfo>> {
     /// Only the channels tell of late and refused confirms, which the header counts on every panel.
     static let channels = Self(
-        "channels", isPolledWhileHidden: true, rowCount: \.items.count,
+        "channels", isPolledWhileHidden: true, isCachedByBroker: true, rowCount: \.items.count,
         fetch: { endpoint, vhost throws(EndpointError) in try await fetchChannels(endpoint, vhost: vhost) },
         receive: { page, _, history, now in history.record(channels: page.items, at: now) })
 

@@ -70,9 +70,11 @@ extension Mutation {
 extension BlastRadius {
     static func closing(_ connection: ConnectionInfo, effects: SideEffects = SideEffects()) -> BlastRadius {
         let channels = connection.channels.map { $0 == 1 ? "1 channel" : "\(Figures.exact($0)) channels" }
+        // Several connections may have one name.
+        let address = connection.address.flatMap { connection.title.contains($0) ? nil : " at " + $0 } ?? ""
         return BlastRadius(effects: effects) { age in
             [
-                "\(connection.title) (user \(connection.user ?? "–")) loses \(channels ?? "its channels") (\(age)).",
+                "\(connection.title)\(address) (user \(connection.user ?? "–")) loses \(channels ?? "its channels") (\(age)).",
                 "Its unacknowledged deliveries are requeued. Most clients reconnect.",
             ]
         }

@@ -52,7 +52,7 @@ struct ConnectionsPanel: Panel {
 
 extension PolledList<Page<ConnectionInfo>> {
     static let connections = Self(
-        "connections", rowCount: \.items.count,
+        "connections", isCachedByBroker: true, rowCount: \.items.count,
         fetch: { endpoint, vhost throws(EndpointError) in try await endpoint.connections(ListRequest(vhost: vhost)) },
         receive: { page, _, history, now in history.record(connections: page.items, at: now) })
 }

@@ -14,22 +14,24 @@ extension ConsoleState {
         failover.timeline(monitor, width: FailoverView.cellCount(size))
     }
 
-    /// Nodes that are not up, each with the time since then if known: "warren2 down 7.0s", "rabbit@mq-2 down >12s".
-    var downNodes: [String] {
+    /// The ``brief(_:)`` of each node that does not serve.
+    var downNodes: [String] { monitor.clusterNodes.filter { !$0.isServing }.map(brief) }
+
+    /// A node and its state, with the time since a failure if known: "warren2 down 7.0s", "rabbit@mq-2 silent >12s".
+    func brief(_ node: ClusterNode) -> String {
         let recording = monitor.recording
-        return monitor.clusterNodes.filter { !$0.isServing }.map { node in
-            let word = node.state == .crashed ? "down" : node.state.rawValue
-            let left = recording.events.last {
-                $0.node == node.name && $0.queue == nil && [.nodeDown, .cut, .minority].contains($0.kind)
-            }
-            let since = left.map { event in
-                // The times come from the broker, and a duration cannot hold every number.
-                let age = Duration.milliseconds(min(max(0, recording.now - event.at), 1e15))
-                // A poll detected it later than it happened, so the node may have been down for longer.
-                return (event.notBefore == nil ? " " : " >") + Figures.age(age)
-            }
-            return "\(node.name) \(word)\(since ?? "")"
+        let word = node.state == .crashed ? "down" : node.state.rawValue
+        if let since = node.since, node.state != .running {
+            return "\(node.name) \(word) \(Figures.wholeAge(max(.zero, viewedAt - Duration(recorded: since))))"
         }
+        let left = recording.events.last {
+            $0.node == node.name && $0.queue == nil && [.nodeDown, .cut, .minority].contains($0.kind) && !node.isServing
+        }
+        // A poll detected it later than it happened, so the node may have been down for longer.
+        let since = left.map {
+            ($0.notBefore == nil ? " " : " >") + Figures.age(Duration(recorded: recording.now - $0.at))
+        }
+        return "\(node.name) \(word)\(since ?? "")"
     }
 
     // MARK: Faults
@@ -65,9 +67,9 @@ extension ConsoleState {
         let hasFaultyLink = links.contains { $0.between.contains(name) }
         switch node.state {
         case .paused: return confirm(.inject(.node(name, .resume)))
-        case .running, .draining, .minority, .starting:
+        case .running, .draining, .minority, .starting, .cutOff:
             return confirm(.inject(.node(name, hasFaultyLink ? .heal : .restart)))
-        case .crashed, .down, .stopped: return confirm(.inject(.node(name, .restart)))
+        case .crashed, .down, .stopped, .silent: return confirm(.inject(.node(name, .restart)))
         }
     }
 
@@ -149,7 +151,8 @@ extension ConsoleState {
     private mutating func moveOnFailover(_ action: Action) {
         let timeline = failoverTimeline(panelSize)
         let rows = FailoverView.shownRows(failover.rows(monitor), self)
-        let height = FailoverView.layout(self, panelSize, timeline, rows.count).events.rows
+        let height = FailoverView.layout(self, FailoverView.body(self, panelSize).size, timeline, rows.count).events
+            .rows
         // There are few queues, so the page keys move in the events.
         if action == .pageUp || action == .pageDown { failover.part = .events }
         failover.move(by: action.step?.lines(height: height) ?? 0, monitor, events: timeline.events, height: height)

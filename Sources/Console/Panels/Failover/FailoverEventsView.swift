@@ -89,7 +89,7 @@ extension ClusterTimeline.Event.Kind {
     var role: ThemeRole {
         switch self {
         case .nodeDown, .minority, .cut, .unavailable, .dataLost: .critical
-        case .leaderLost, .mirrorLost: .warning
+        case .leaderLost, .mirrorLost, .drained: .warning
         case .nodeServing, .healed, .leaderElected, .promoted, .available, .caughtUp: .good
         case .nodeUp: .text
         }

@@ -43,7 +43,7 @@ struct FailoverPanel: Panel {
     static func perform(_ action: Action, _ state: inout ConsoleState) -> [Effect]? { state.performOnFailover(action) }
 
     static func afterAnswer(_ state: inout ConsoleState) {
-        guard state.past.shownTime == nil else { return }
+        guard state.past.shownTime == nil else { return state.failover.lookBack(state.monitor) }
         let isAtRest = state.panel == .failover && state.dialog == nil && state.failover.part == .queues
         state.failover.update(
             state.monitor, width: FailoverView.cellCount(state.panelSize), at: state.now, isAtRest: isAtRest)
@@ -174,6 +174,13 @@ struct FailoverPanel: Panel {
         if timeline.hasRecovered || recording.now - loss.at > FailoverWindow.after {
             frozen = Frozen(recording: recording, loss: loss, isAutomatic: true)
         }
+    }
+
+    /// An earlier state shows its last loss for as long as it has the confirms of that time.
+    mutating func lookBack(_ monitor: MonitorState) {
+        let recording = monitor.recording
+        (frozen, rest) = (nil, nil)
+        hasExpired = recording.losses.last.map { recording.now - $0.at > 55_000 } == true
     }
 
     // MARK: Time

@@ -1,3 +1,4 @@
+import DrillModel
 import ManagementModel
 import Monitor
 import Terminal
@@ -16,12 +17,7 @@ extension FailoverView {
         if isPolled, !measures {
             text = "leaders, polled every \(FailoverWords.span(timeline.precision)); confirms are not measured here"
         }
-        var role = ThemeRole.header
-        if let probe = state.monitor.probe {
-            text =
-                probe.trouble.map { "probe: \($0)" } ?? "probe through \(probe.address ?? "…"): confirms of its queue"
-            if probe.trouble != nil { role = .warning }
-        } else if isPolled, !measures, state.refusal(of: .probe) == nil {
+        if isPolled, !measures, state.monitor.probe?.hasEnded != false, state.refusal(of: .probe) == nil {
             text = "confirms are not measured; \(state.keyName(of: .probe)) starts a probe"
         }
         let columns = canvas.size.columns
@@ -30,7 +26,7 @@ extension FailoverView {
             canvas.put(line, state.failover.part == .queues ? .focusBorder : .border, column: 0, row: row)
         }
         let start = layout.timelineBox == nil ? 0 : 2
-        let pen = start + canvas.put(" \(TextWidth.cutEnd(text, columns - 6)) ", role, column: start, row: row)
+        let pen = start + canvas.put(" \(TextWidth.cutEnd(text, columns - 6)) ", .header, column: start, row: row)
         let note = hidden > 0 ? " \(hidden) not shown " : measures ? " each at its own scale " : ""
         if pen + TextWidth.of(note) + 2 < columns { canvas.put(note, .dim, endingAt: columns - 2, row: row) }
     }

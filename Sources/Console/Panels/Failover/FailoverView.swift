@@ -8,6 +8,18 @@ enum FailoverView {
         if let error = FailoverPanel.refusal(state), error.isRefusal {
             return canvas.draw(TitledBox("Failover"), in: Rect(canvas.size)) { put(error.message, .critical, &$0) }
         }
+        let body = body(state, canvas.size)
+        if body.row > 0 { canvas.draw(in: Rect(canvas.size).top(body.row)) { ClusterStrip.draw(state, &$0) } }
+        canvas.draw(in: body) { drawBody(state, &$0) }
+    }
+
+    /// The area under the ``ClusterStrip``.
+    static func body(_ state: ConsoleState, _ size: Size) -> Rect {
+        let top = ClusterStrip.height(state, size)
+        return Rect(column: 0, row: top, columns: size.columns, rows: size.rows - top)
+    }
+
+    private static func drawBody(_ state: ConsoleState, _ canvas: inout Canvas) {
         let rows = state.failover.rows(state.monitor)
         let shown = shownRows(rows, state)
         let timeline = state.failoverTimeline(canvas.size)
@@ -56,7 +68,9 @@ enum FailoverView {
 
     /// Which time the picture shows if not the present, and how the present returns.
     private static func mode(_ timeline: FailoverTimeline, _ state: ConsoleState) -> String? {
-        guard !state.isSnapshot, !timeline.isLive || state.failover.frozen != nil else { return nil }
+        guard !state.isSnapshot, state.past.shownTime == nil, !timeline.isLive || state.failover.frozen != nil else {
+            return nil
+        }
         let key = state.keyName(of: .pause)
         guard let time = state.failover.timeUntilLive(at: state.now) else { return "paused; \(key) live" }
         return "live in \(Int((time / .seconds(1)).rounded(.up)))s, or \(key)"

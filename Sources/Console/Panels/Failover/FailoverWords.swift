@@ -1,3 +1,4 @@
+import Foundation
 import ManagementModel
 import Monitor
 import Terminal
@@ -58,6 +59,11 @@ enum FailoverWords {
             + String(repeating: "0", count: 3 - rest.count) + rest
     }
 
+    /// The month and the day: "12-28".
+    static func day(_ seconds: Double, offset: Duration) -> String {
+        Date(timeIntervalSince1970: min(max(seconds, 0), 1e11) + offset / .seconds(1)).formatted(.iso8601.month().day())
+    }
+
     /// The outage of a queue, for the column at the right, and its colour.
     static func outage(_ line: FailoverTimeline.QueueLine, _ timeline: FailoverTimeline) -> (String, ThemeRole) {
         switch line.outage {
@@ -102,7 +108,7 @@ enum FailoverWords {
         case .draining: return ("draining", .warning)
         case .paused: return ("paused", .critical)
         case .starting: return ("starting", .warning)
-        case .minority: return ("minority", .critical)
+        case .minority, .silent, .cutOff: return (lane.state.rawValue, .critical)
         case .running: break
         }
         switch lane.phase {

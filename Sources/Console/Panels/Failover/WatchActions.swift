@@ -1,3 +1,4 @@
+import DrillModel
 import ManagementModel
 import Monitor
 import Terminal
@@ -19,24 +20,28 @@ extension Action {
 
     static let probe = Action(
         name: "probe", defaultKeys: ["p"], label: "probe",
-        description: "start or stop measuring confirms with a test queue",
+        description: "start or stop measuring confirms through each node",
         group: .change, isDangerous: true, needs: [.probe], footerRank: 4,
         run: { state in
-            if let probe = state.monitor.probe, !probe.hasEnded { return state.confirm(.stopProbe(probe.queue)) }
-            let vhost = state.pageRequest.vhost ?? "/"
-            return state.act(on: state.settings.canary) { $0.confirm(.startProbe(QueueID(vhost: vhost, name: $1))) }
+            if let probe = state.monitor.probe, !probe.hasEnded { return state.confirm(.stopProbe(probe.name)) }
+            return state.act(on: state.probeName) { $0.confirm(.startProbe($1)) }
         })
+}
+
+extension ConsoleState {
+    /// The vhost and the name for a probe; nil if none can be started.
+    var probeName: QueueID? { settings.probeName.map { QueueID(vhost: pageRequest.vhost ?? "/", name: $0) } }
 }
 
 extension Precondition {
     fileprivate static let probe = Precondition.endpoint { endpoint, state in
         if endpoint.recordsTimeline { return "not needed: this broker records confirms itself" }
-        return state.settings.canary == nil ? "no AMQP address is known; name one with --amqp" : nil
+        return state.probeName == nil ? "no AMQP address is known; name one with --amqp" : nil
     }
 }
 
 extension Mutation {
-    /// Declares a canary queue and publishes to it with confirms, to measure for how long the broker confirms nothing.
+    /// Declares queues and publishes to them with confirms, to measure for how long the broker confirms nothing.
     static func startProbe(_ queue: QueueID) -> Mutation {
         Mutation(
             words: Words(verb: "start", inProgress: "Starting the probe", noun: "probe", title: queue.name),
@@ -46,20 +51,22 @@ extension Mutation {
                 guard let probe = context.probe else {
                     throw .notBegun("the probe", reason: "no AMQP address is known")
                 }
-                await context.monitor.probe(probe, on: queue)
+                await context.monitor.probe(probe, named: queue)
                 return .accepted
             },
             usesAMQP: true)
     }
 
-    /// Ends the probe and deletes its queue.
+    /// Ends the probe and deletes its queues.
     static func stopProbe(_ queue: QueueID) -> Mutation {
         Mutation(
             words: Words(verb: "stop", inProgress: "Stopping the probe", noun: "probe", title: queue.name),
             target: queue,
-            readBlastRadius: { _ in BlastRadius { _ in ["The probe stops publishing, and its queue is deleted."] } },
+            readBlastRadius: { _ in
+                BlastRadius { _ in ["The probe stops publishing, and its queues are deleted. Its results stay."] }
+            },
             perform: { context in
-                await context.monitor.probe(nil, on: nil)
+                await context.monitor.probe(nil, named: nil)
                 return .accepted
             })
     }
@@ -68,9 +75,10 @@ extension Mutation {
 extension BlastRadius {
     static let startingProbe = BlastRadius { _ in
         [
-            "A quorum queue of this name is declared, and 100 small persistent messages a second are published to it "
-                + "with confirms. The queue keeps only one message.",
-            "The queue is deleted when the probe stops or the console quits.",
+            "One quorum queue of this name is declared through each node. Ten small persistent messages a second go "
+                + "through each node to each of them, and are consumed.",
+            "The queues are deleted when the probe stops or the console quits, or else by the broker after "
+                + "\(Figures.age(ProbeReading.expiry)).",
         ]
     }
 }

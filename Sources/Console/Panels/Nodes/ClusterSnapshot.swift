@@ -101,7 +101,7 @@ struct ClusterSnapshot: Hashable, Sendable {
         return "This data\(scope) is \(age)."
     }
 
-    private static func list(_ queues: [QueueID]) -> String {
+    static func list(_ queues: [QueueID]) -> String {
         let names = queues.prefix(3).map(\.name).joined(separator: ", ")
         return queues.count > 3 ? "\(names) and \(Figures.exact(queues.count - 3)) more" : names
     }

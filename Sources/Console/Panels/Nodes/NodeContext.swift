@@ -15,7 +15,9 @@ struct NodeContext: Hashable, Sendable {
         var inSync = 0
     }
 
-    private var states: [String: ClusterNode.State] = [:]
+    private var nodes: [String: ClusterNode] = [:]
+    /// The sides of a partition; nil without one.
+    private(set) var partition: String?
     private var roles: [String: Roles] = [:]
     private var lags: [String: Int] = [:]
     private var faults: [FaultState.Link]?
@@ -26,18 +28,23 @@ struct NodeContext: Hashable, Sendable {
     init() {}
 
     init(_ monitor: MonitorState) {
-        for node in monitor.clusterNodes { states[node.name] = node.state }
+        let cluster = monitor.cluster
+        for node in cluster.nodes { nodes[node.name] = node }
+        partition = cluster.partition
         if let page = monitor.queues.value {
-            isWhole =
-                page.isWhole && monitor.listedQueues.vhost == nil && monitor.listedQueues.nameFilter.isEmpty
-                && monitor.counted == nil && monitor.hidden(from: .queues) == nil
-            for name in states.keys.sorted() { roles[name] = Roles() }
+            isWhole = Self.isWhole(monitor)
+            for name in nodes.keys.sorted() { roles[name] = Roles() }
             for queue in page.items { count(queue) }
         }
         for queue in monitor.leadership.value ?? [] {
             for (node, entries) in queue.lag { lags[node] = max(lags[node] ?? 0, entries) }
         }
         if monitor.injectsFaults { faults = monitor.faults.value?.links }
+    }
+
+    static func isWhole(_ monitor: MonitorState) -> Bool {
+        monitor.queues.value?.isWhole == true && monitor.listedQueues.vhost == nil
+            && monitor.listedQueues.nameFilter.isEmpty && monitor.counted == nil && monitor.hidden(from: .queues) == nil
     }
 
     private mutating func count(_ queue: QueueInfo) {
@@ -52,8 +59,11 @@ struct NodeContext: Hashable, Sendable {
 
     /// The state of a node; nil if it is unknown.
     func state(of node: NodeInfo) -> ClusterNode.State? {
-        states[node.name] ?? node.running.map { _ in node.state }
+        nodes[node.name]?.state ?? node.running.map { _ in node.state }
     }
+
+    /// How the state of a node is known; nil if there is nothing to explain.
+    func evidence(of node: String) -> String? { nodes[node].flatMap { $0.evidence.isEmpty ? nil : $0.evidence } }
 
     /// The queues that it leads and holds; nil if no queues are loaded.
     func roles(of node: String) -> Roles? { roles[node] }

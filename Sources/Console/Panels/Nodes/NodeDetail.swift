@@ -2,10 +2,12 @@ import ManagementModel
 import Monitor
 
 extension ObjectDetail {
-    init(_ node: NodeInfo, _ context: NodeContext = NodeContext()) {
+    init(_ node: NodeInfo, _ context: NodeContext = NodeContext(), stop: StopAnswer? = nil) {
         self.init()
         let state = context.state(of: node)
         add("state", state?.rawValue, state?.role ?? .text)
+        if let evidence = context.evidence(of: node.name) { add("known because it", evidence) }
+        if let stop { add("may be stopped", stop.text, stop.role) }
         add("maintenance", flag: node.beingDrained)
         add("type", node.type)
         add("up for", node.uptime.map { Figures.age(.milliseconds($0)) })
@@ -21,9 +23,13 @@ extension ObjectDetail {
         add(
             "links", links.map { $0.isEmpty ? "ok" : $0.joined(separator: ", ") },
             links?.isEmpty == false ? .critical : .text)
-        add(
-            "partitioned from", node.partitions.isEmpty ? "none" : node.partitions.joined(separator: ", "),
-            node.partitions.isEmpty ? .text : .critical)
+        if let sides = context.partition {
+            add("partition", sides, .critical)
+        } else {
+            add(
+                "partitioned from", node.partitions.isEmpty ? "none" : node.partitions.joined(separator: ", "),
+                node.partitions.isEmpty ? .text : .critical)
+        }
         add("memory", Figures.bytes(node.memUsed))
         add("memory limit", Figures.bytes(node.memLimit))
         add("memory alarm", flag: node.memAlarm)

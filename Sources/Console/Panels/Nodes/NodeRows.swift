@@ -6,6 +6,7 @@ import Terminal
 struct ListedNode: Sendable {
     let info: NodeInfo
     let context: NodeContext
+    var stop: StopAnswer?
 
     fileprivate var state: ClusterNode.State? { context.state(of: info) }
     fileprivate var roles: NodeContext.Roles? { context.roles(of: info.name) }
@@ -32,9 +33,10 @@ enum NodeRows {
         .field("running", "whether it is up", flag: \.info.running),
         .text(
             "STATE", 8, 0,
-            "running, draining (maintenance), stopped (on purpose), starting, minority, paused, crashed, or down",
+            "running, draining, stopped (on purpose), starting, silent, cut off, minority, paused, crashed, down",
             \.state?.rawValue
         ).styled(\.state?.role),
+        .text("STOP?", 8, 5, "whether it may be stopped now; its detail says why", \.stop?.word).styled(\.stop?.role),
         .count("LEADERS", 7, 1, "loaded queues that it leads or stores", \.roles?.leaders)
             .written { $0.text($0.roles?.leaders) },
         .count("FOLLOWERS", 9, 2, "replicated queues in which it is a follower", \.roles?.followers)
@@ -69,7 +71,11 @@ enum NodeRows {
 
     static func rows(_ nodes: [NodeInfo], _ monitor: MonitorState) -> [Row<ListedNode>] {
         let context = NodeContext(monitor)
-        return nodes.map { row($0, context) }
+        return nodes.map { node in
+            var row = row(node, context)
+            row.item.stop = StopAnswer(node.name, monitor)
+            return row
+        }
     }
 
     static func row(_ info: NodeInfo, _ context: NodeContext) -> Row<ListedNode> {
@@ -116,6 +122,10 @@ enum NodeWords {
         case .starting: return "starting: it accepts clients once it has caught up."
         case .down: return "down: its classic queues are unavailable until it is back."
         case .stopped: return "stopped on purpose: its classic queues are unavailable until it is back."
+        case .silent: return "silent: it \(context.evidence(of: node.name) ?? "does not answer")."
+        case .cutOff:
+            return
+                "cut off\(context.partition.map { " (partition: \($0))" } ?? ""): its clients wait, and get no confirms."
         case .running, .draining, nil: break
         }
         if let links = context.faultyLinks(of: node.name), !links.isEmpty {
@@ -134,6 +144,7 @@ enum NodeWords {
         if context.state(of: node) == .draining {
             return "in maintenance: it takes no clients, and its quorum members are stopped."
         }
+        if let evidence = context.evidence(of: node.name) { return "up: it \(evidence)." }
         return node.hasFigures ? "up, no alarm." : "up; the broker reports no statistics."
     }
 }
@@ -144,7 +155,7 @@ extension ClusterNode.State {
         switch self {
         case .running: .text
         case .draining, .stopped: .warning
-        case .minority, .starting, .paused, .crashed, .down: .critical
+        case .minority, .starting, .paused, .crashed, .down, .silent, .cutOff: .critical
         }
     }
 }

@@ -23,7 +23,7 @@ struct NodesPanel: Panel {
 
     static func detail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDetail? {
         let node = state.monitor.nodes.value?.first { $0.name == ref.id.name }
-        return node.map { ObjectDetail($0, NodeContext(state.monitor)) }
+        return node.map { ObjectDetail($0, NodeContext(state.monitor), stop: StopAnswer(ref.id.name, state.monitor)) }
     }
 
     static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {

@@ -14,8 +14,8 @@ struct Listing: Sendable {
     let arranger: any ListArranger
     /// What the list can be sorted by.
     let sortKeys: [SortKey]
-    /// The index of the sort key that the list begins with.
-    var firstSortKey = 0
+    /// The order that the list begins with.
+    var firstOrder = ListOrder(key: 0)
     /// The action that creates an object, which an empty list suggests; nil for none.
     let creating: Action?
     /// How to create an object if no action does, for an empty list; nil for no hint.

@@ -52,7 +52,7 @@ struct ObjectList: Sendable {
 
     init(_ panel: PanelID) {
         self.panel = panel
-        order = ListOrder(key: panel.listing?.firstSortKey ?? 0)
+        order = panel.listing?.firstOrder ?? ListOrder(key: 0)
     }
 
     /// The object that actions are about.

@@ -280,6 +280,9 @@ extension ConsoleState {
         if past.shownTime == nil {
             own.clock.see(attention.items, monitor)
             own.traffic.record(monitor, waiting: ConfirmSummary(monitor)?.waiting)
+        } else if playback != nil {
+            own.traffic = TrafficLog()
+            own.traffic.record(monitor, waiting: ConfirmSummary(monitor)?.waiting)
         }
         if panel == .overview {
             let old = own.dashboard

@@ -4,7 +4,7 @@ import Policy
 
 /// What connects exchanges, queues and clients: the bindings and the consumers. Both change seldom, and brokers send
 /// them without pages. So a large broker is asked only for a part.
-struct Wiring: Sendable {
+struct Wiring: Equatable, Sendable, Codable {
     /// A broker with more queues is asked only for the bindings of its busiest exchanges.
     static let maxQueues = EndpointCapabilities.largestPage
     static let maxExchanges = 6

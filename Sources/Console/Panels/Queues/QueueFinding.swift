@@ -1,4 +1,3 @@
-import DrillModel
 import ManagementModel
 import MessagesModel
 import Monitor
@@ -85,7 +84,7 @@ enum QueueFinding: Hashable, Sendable {
         let isBuffer = isLossy && (rules.limitsLength || rules.messageTTL != nil)
         if let purpose {
             findings.append(purpose)
-        } else if queue.consumers == 0, !queue.isStream, !queue.isCanary, !isBuffer, let ready = queue.messagesReady,
+        } else if queue.consumers == 0, !queue.isStream, !isBuffer, let ready = queue.messagesReady,
             ready > 0
         {
             findings.append(.noConsumer(ready: ready))
@@ -237,9 +236,6 @@ extension QueueInfo {
     func streamCount(_ count: Int) -> String {
         (members == nil || count == 0 ? "" : "up to ") + Figures.messages(count)
     }
-
-    /// Whether it is the probe's queue, which needs no consumer.
-    var isCanary: Bool { name.hasPrefix(ProbeReport.canaryPrefix) }
 }
 
 /// Both values; nil if one is missing.

@@ -1,0 +1,34 @@
+import Foundation
+
+/// Keeps the events of all brokers in `events.jsonl`, so that they survive a restart of the console.
+struct EventFile: Sendable {
+    /// A larger file becomes `events.jsonl.1`, in place of the one before.
+    private static let maxSize = 500_000
+
+    private struct Line: Codable {
+        let broker: String
+        let event: LoggedEvent
+    }
+
+    private let file: URL
+    private var older: URL { file.appendingPathExtension("1") }
+
+    init(beside log: ActionLog) { file = log.file.deletingLastPathComponent().appending(path: "events.jsonl") }
+
+    /// The newest events of a broker. A line that a crash has cut is left out.
+    func load(of broker: String) throws -> [LoggedEvent] {
+        let files = [older, file].filter { FileManager.default.fileExists(atPath: $0.path(percentEncoded: false)) }
+        return try files.flatMap { try Data(contentsOf: $0).split(separator: UInt8(ascii: "\n")) }
+            .compactMap { try? JSONDecoder().decode(Line.self, from: $0) }.filter { $0.broker == broker }
+            .suffix(EventsPanel.maxEvents).map(\.event)
+    }
+
+    func append(_ events: [LoggedEvent], of broker: String) throws {
+        let size = try file.appendLines(events.map { Line(broker: broker, event: $0) }, called: "the file of events")
+        guard size > Self.maxSize else { return }
+        if FileManager.default.fileExists(atPath: older.path(percentEncoded: false)) {
+            try FileManager.default.removeItem(at: older)
+        }
+        try FileManager.default.moveItem(at: file, to: older)
+    }
+}

@@ -1,0 +1,37 @@
+import ManagementModel
+import Monitor
+
+/// The answer to "may I stop this node now?".
+struct StopAnswer: Sendable {
+    /// "yes", "wait" or "no".
+    let word: String
+    let reason: String
+    let role: ThemeRole
+
+    var text: String { "\(word): \(reason)" }
+
+    /// Nil for a node that does not serve or is the only one, and while the queues are not loaded.
+    init?(_ node: String, _ monitor: MonitorState) {
+        let nodes = monitor.clusterNodes
+        guard nodes.count > 1, monitor.cluster[node]?.isServing == true, let page = monitor.queues.value else {
+            return nil
+        }
+        let impact = StopCheck(of: node, monitor).impact
+        let scope = NodeContext.isWhole(monitor) ? "" : " (of \(Figures.exact(page.items.count)) loaded queues)"
+        let returning = nodes.first {
+            $0.name != node && $0.isServing && !StopCheck.behind(on: $0.name, monitor).isEmpty
+        }
+        if impact.stopsCluster {
+            (word, reason, role) = ("no", "the cluster would lose its majority", .critical)
+        } else if !impact.losesMajority.isEmpty {
+            let cause = returning.map { ", until \($0.name) has caught up" } ?? ""
+            (word, role) = (returning == nil ? "no" : "wait", returning == nil ? .critical : .warning)
+            reason = "\(ClusterSnapshot.list(impact.losesMajority)) would have no majority\(cause)"
+        } else if !impact.unavailable.isEmpty {
+            (word, role) = ("yes, but", .warning)
+            reason = "\(ClusterSnapshot.list(impact.unavailable)) would be away until it is back\(scope)"
+        } else {
+            (word, reason, role) = ("yes", "no queue would stop\(scope)", .good)
+        }
+    }
+}

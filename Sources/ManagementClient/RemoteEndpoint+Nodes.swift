@@ -1,0 +1,110 @@
+public import ManagementModel
+import NIOHTTP1
+import NIOSSL
+import Proxy
+import Synchronization
+
+extension RemoteEndpoint: NodeAsking {
+    /// Empty behind a tunnel or a port mapping, and for a user who is told no listeners.
+    public var neighbours: [String] { links.neighbours }
+
+    /// RabbitMQ 4.1 and later answer this health check without a login, and write no line to their log. From an older
+    /// one any answer counts.
+    public func heartbeat(of neighbour: String?) async -> Heartbeat {
+        guard let transport = links.heartbeats(to: neighbour) else { return .refused }
+        do throws(EndpointError) {
+            _ = try await transport.perform(
+                Transport.Request(method: .GET, path: "/api/health/checks/is-in-service", resource: "its health"))
+            return .answers
+        } catch {
+            return switch error {
+            case .server(503, _): .outOfService
+            case .timedOut, .cancelled, .server(504, _): .silent
+            case .unreachable, .server(502, _): .refused
+            default: .answers
+            }
+        }
+    }
+
+    /// - Throws: `forbidden` without the tag monitoring.
+    public func members(of queue: QueueID) async throws(EndpointError) -> [ReplicaStatus] {
+        let request = Transport.Request(
+            method: .GET, path: Self.path("queues/quorum", queue) + "/status", resource: Self.title("queue", queue),
+            tagNeeded: "monitoring")
+        return try Transport.decode(try await links.status.perform(request), what: request.resource)
+    }
+
+    /// The answer has 5 kB for each quorum queue.
+    public func terms(on node: String) async -> [QueueID: Int]? {
+        await readings(.raft, on: [node]).first?.terms
+    }
+
+    /// Only the queues of the vhosts that were open to the user when they were last listed.
+    public func depths(on nodes: [String]) async -> [QueueCounts.Entry]? {
+        let readings = await readings(.counts, on: nodes)
+        return readings.isEmpty ? nil : QueueCounts(readings).entries
+    }
+
+    private func readings(_ family: MetricsReader.Family, on nodes: [String]) async -> [MetricsScraper.NodeMetrics] {
+        // Neither can be asked for now: they may hang.
+        let (overview, vhosts) = recent.withLock { ($0.overview, $0.vhosts?.list) }
+        guard let overview, let vhosts, !scraper.addresses.isOff else { return [] }
+        let open = Set(vhosts.filter { !$0.isClosed }.map(\.name.exact))
+        return await scraper.readings(family, on: nodes, overview, vhosts: open)
+    }
+}
+
+/// The connections for heartbeats and for the status of quorum queues.
+final class NodeLinks: Sendable {
+    private static let heartbeatLimits = RemoteLimits(
+        connectTimeout: Heartbeat.limit, requestTimeout: Heartbeat.limit, maxReplySize: RemoteLimits.maxErrorBodySize)
+    /// Enough for three silent members of seven.
+    private static let statusLimits = RemoteLimits(connectTimeout: Heartbeat.limit, requestTimeout: .seconds(8))
+    private static let maxNeighbours = 64
+
+    let status: Transport
+    private let own: Transport
+    private let others = Mutex<[String: Transport]>([:])
+    private let tls: TLSConfiguration
+    private let proxies: ProxyRules
+
+    init(_ url: EndpointURL, credentials: Credentials, tls: TLSConfiguration, proxy: ProxyServer?, proxies: ProxyRules)
+    {
+        status = Transport(url, credentials: credentials, limits: Self.statusLimits, tls: tls, proxy: proxy)
+        own = Transport(url, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy)
+        (self.tls, self.proxies) = (tls, proxies)
+    }
+
+    var neighbours: [String] { others.withLock { $0.keys.sorted() } }
+
+    func heartbeats(to neighbour: String?) -> Transport? {
+        guard let neighbour else { return own }
+        return others.withLock { $0[neighbour] }
+    }
+
+    /// Adds the nodes of an overview. A node that is down has no listeners, so none is forgotten.
+    func learn(_ overview: Overview) {
+        let url = own.url
+        let scheme = url.isEncrypted ? "https" : "http"
+        let listeners = overview.listeners.filter { $0.protocol == scheme }
+        // Otherwise a tunnel or a port mapping is in between, and the broker's own ports lead somewhere else.
+        guard listeners.contains(where: { $0.node == overview.node && $0.port == url.port }) else { return }
+        for listener in listeners.prefix(Self.maxNeighbours) where listener.node != overview.node {
+            guard let node = listener.node, let port = listener.port, let host = listener.hosts(seenFrom: url).first,
+                let address = try? EndpointURL("\(scheme)://\(host):\(port)\(url.path)"),
+                address.user == nil, address.path == url.path, heartbeats(to: node)?.url != address
+            else { continue }
+            do {
+                let proxy = try proxies.proxy(for: address.hostName, isEncrypted: url.isEncrypted)
+                let link = Transport(address, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy)
+                others.withLock { if $0[node] != nil || $0.count < Self.maxNeighbours { $0[node] = link } }
+            } catch {
+                // The proxy for this host is misconfigured: the node has no heartbeat, and the console says so.
+            }
+        }
+    }
+
+    func close() {
+        for transport in [status, own] + others.withLock({ Array($0.values) }) { transport.shutdown() }
+    }
+}

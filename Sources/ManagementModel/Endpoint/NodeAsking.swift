@@ -1,0 +1,34 @@
+/// An endpoint that has cheap ways to ask single nodes. They still answer while a silent node makes every list hang, and
+/// they use connections of their own, so that they wait behind no other request.
+public protocol NodeAsking: Sendable {
+    /// The other nodes whose addresses the last overview has shown.
+    var neighbours: [String] { get }
+
+    /// Asks one of ``neighbours``, or with nil the endpoint's own address, whether it serves. No login is sent.
+    func heartbeat(of neighbour: String?) async -> Heartbeat
+
+    /// The members of a quorum queue as the endpoint's node reaches them. RabbitMQ waits 2 s for each silent member.
+    /// - Throws: ``EndpointError/notFound(_:)`` also if the broker has no such request (RabbitMQ before 3.13).
+    func members(of queue: QueueID) async throws(EndpointError) -> [ReplicaStatus]
+
+    /// The Raft terms of the quorum queues on a node, from its Prometheus port. Nil if that gives none.
+    func terms(on node: String) async -> [QueueID: Int]?
+
+    /// The counts of the queues that these nodes store or lead, from their Prometheus ports. Nil if none answers.
+    func depths(on nodes: [String]) async -> [QueueCounts.Entry]?
+}
+
+/// What a node answers when it is asked whether it serves.
+public enum Heartbeat: String, Hashable, Sendable, Codable {
+    /// It serves, or it answers and has no check that tells more.
+    case answers
+    /// It answers that it takes no clients: it starts, or is drained.
+    case outOfService = "out of service"
+    /// Its port refuses connections, or there is no route to it.
+    case refused
+    /// Nothing came within ``limit``.
+    case silent
+
+    /// How long an answer may take. It usually takes 2 ms.
+    public static let limit = Duration.milliseconds(2_800)
+}

@@ -1,0 +1,117 @@
+import ManagementModel
+
+/// Asking the nodes one by one, and what follows from their answers.
+extension MonitorCore {
+    /// After a partition or a freeze the old and the new leader both report a queue for up to two minutes, and RabbitMQ
+    /// 4.3.6 adds them up.
+    private static let recountTime = Duration.seconds(150)
+    /// A node that a report misses is judged within this time.
+    private static let judgingTime = 5_000.0
+    private static let maxSignals = 128
+
+    /// Warren's own nodes share a process, and record their timeline themselves.
+    var asksNodes: Bool {
+        mayAskNodes && poller.lastCapabilities?.product == .rabbitMQ && state.nodes.value?.count ?? 0 > 1
+    }
+
+    /// The watched quorum queues whose members the nodes can be asked for.
+    var witnesses: [QueueID] {
+        guard asksNodes, poller.lastCapabilities?.changesReplicas == true else { return [] }
+        return poller.watched.filter { id in
+            leadershipLog[id].map { $0.type == "quorum" && $0.members.count > 1 } == true
+        }
+    }
+
+    /// Whether the screen or a recording needs a state each second, although no list arrives.
+    var showsEachSecond: Bool { poller.care.holdsLists || poller.isVisible(.timeline) }
+
+    /// After each event: tells the poller what the cluster can bear, and asks the nodes.
+    mutating func followNodes(at now: Duration) -> [Poller.Action] {
+        guard asksNodes else { return [] }
+        let (evidence, queues, endpoint) = (state.evidence, witnesses, poller.endpoint)
+        if evidence.hasHangingLists { recountUntil = now + Self.recountTime }
+        var actions = poller.take(
+            Poller.Care(
+                holdsLists: evidence.hasHangingLists, recounts: now < recountUntil, hasLeaders: !queues.isEmpty),
+            endpoint: nodeWatch.betterEndpoint(than: endpoint, evidence), at: now)
+        guard !poller.isPaused, !poller.isResting else { return actions }
+        let situation = NodeWatch.Situation(
+            evidence: evidence, queues: queues, leaderless: queues.filter { leadershipLog[$0]?.leader == nil },
+            endpoint: poller.endpoint)
+        let (questions, wake) = nodeWatch.plan(situation, at: now)
+        actions += questions.map(Poller.Action.ask)
+        return actions + [.wakeNodes(at: wake)]
+    }
+
+    mutating func hear(_ question: NodeWatch.Question, _ answer: NodeWatch.Answer, at now: Duration) {
+        let poll = LeadershipLog.Poll(endedAt: now, after: now - nodeWatch.finish(question, answer, at: now))
+        switch answer {
+        case .site(let node, _): see(node, at: question.endpoint)
+        case .heartbeat(let heartbeat):
+            if let node = nodeWatch.node(of: question) { see(.heartbeat(heartbeat), from: node, poll, at: now) }
+        case .members(let members):
+            // No node misses itself, so another one has answered.
+            let own = members.first { $0.node == nodeWatch.node(at: question.endpoint) }
+            if let own, NodeSignal.Reach(own).isMiss { see(nil, at: question.endpoint) }
+            let observer = nodeWatch.node(at: question.endpoint) ?? ""
+            see(NodeSignal.Answer(members), from: observer, poll, at: now)
+            membersReadAt = now
+            guard let id = question.queue, isSettled(members, by: observer, at: poll.to) else { return }
+            record(at: now) { $0.see(members, of: id, poll) }
+        case .terms(let terms): leadershipLog.see(terms: terms, poll)
+        case .depths(let entries): keep(depths: entries, at: now)
+        case .failed: break
+        }
+    }
+
+    /// Notes which node has answered at an endpoint.
+    mutating func see(_ node: String?, at endpoint: Int) {
+        if let mistaken = nodeWatch.see(node, at: endpoint) { state.evidence.forget(mistaken) }
+    }
+
+    mutating func see(_ answer: NodeSignal.Answer, from node: String, _ poll: LeadershipLog.Poll, at now: Duration) {
+        let signal = NodeSignal(node: node, from: poll.from.rounded(), to: poll.to.rounded(), answer: answer)
+        let before = state.evidence.nodes
+        state.signals = state.signals.suffix(Self.maxSignals - 1) + [signal]
+        state.evidence.see(signal)
+        guard state.evidence.nodes != before || state.evidence.hasHangingLists else { return }
+        watchAffectedQueues()
+        let nodes = state.clusterNodes
+        record(at: now) { $0.see(judged: nodes, poll) }
+    }
+
+    /// Whether a report tells who leads. That of a node on the small side does not. One that misses a node waits until
+    /// that node is judged, so that the cause comes before its effect.
+    private func isSettled(_ members: [ReplicaStatus], by observer: String, at now: Double) -> Bool {
+        let evidence = state.evidence
+        return evidence.nodes[observer]?.state != .cutOff
+            && !members.contains { member in
+                guard evidence.nodes[member.node]?.state == .running, let view = evidence.views[observer]?[member.node]
+                else { return false }
+                return view.isMiss && now - view.since < Self.judgingTime
+            }
+    }
+
+    /// Puts new counts into the old rows.
+    private mutating func keep(depths entries: [QueueCounts.Entry], at now: Duration) {
+        guard state.evidence.hasHangingLists, var page = state.queues.value else { return }
+        let counts = Dictionary(entries.filter { $0.ready != nil }.map { ($0.id, $0) }) { $1 }
+        for place in page.items.indices {
+            if let entry = counts[page.items[place].id] { page.items[place].setCounts(from: entry) }
+        }
+        (state.queues.value, state.depthsReadAt) = (page, now)
+    }
+
+    /// Whether an answer only repeats the last one, from RabbitMQ's cache.
+    mutating func isRepeated(_ answer: any Sendable, of request: Int, at now: Duration) -> Bool {
+        guard let resource = poller.suspect(request, at: now), let print = (answer as? any Hashable)?.hashValue else {
+            return false
+        }
+        return fingerprints.updateValue(print, forKey: resource) == print
+    }
+}
+
+extension EndpointError {
+    static let repeatedAnswer = refused(
+        "a new list", reason: "after a node was silent, RabbitMQ repeats an old answer for some minutes")
+}

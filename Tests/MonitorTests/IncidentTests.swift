@@ -1,0 +1,123 @@
+import Foundation
+import ManagementModel
+import Testing
+
+@testable import Monitor
+
+/// What the nodes of a real RabbitMQ have answered during an incident of `Tests/incidents`, and what was done to them.
+private struct Incident: Decodable {
+    struct Fault: Decodable {
+        let node: String
+        let state: ClusterNode.State
+        let at, within: Double
+    }
+
+    let faults: [Fault]
+    let signals: [NodeSignal]
+
+    static let folder = URL(filePath: #filePath).appending(path: "../../Integration/incidents").standardized
+}
+
+@Test("in real incidents each node is named in time, no other node is blamed, and all run again at the end")
+func realIncidents() throws {
+    let files = try FileManager.default.contentsOfDirectory(at: Incident.folder, includingPropertiesForKeys: nil)
+    try #require(!files.isEmpty)
+    for file in files {
+        let (incident, name) = (
+            try JSONDecoder().decode(Incident.self, from: Data(contentsOf: file)), file.lastPathComponent
+        )
+        var evidence = NodeEvidence()
+        var said: [(at: Double, node: ClusterNode)] = []
+        for signal in incident.signals {
+            evidence.see(signal)
+            said += evidence.nodes.values.filter { $0.state != .running }.map { (signal.to, $0) }
+        }
+        for fault in incident.faults {
+            let named = said.first { $0.at >= fault.at && $0.node.name == fault.node && $0.node.state == fault.state }
+            #expect(named?.at ?? .infinity <= fault.at + fault.within, "\(name): \(fault)")
+        }
+        let blamed = said.first { at, node in
+            !incident.faults.contains {
+                $0.node == node.name && $0.at <= at && [$0.state, .starting].contains(node.state)
+            }
+        }
+        #expect(blamed == nil, "\(name)")
+        #expect(evidence.nodes.count == 3 && evidence.nodes.values.allSatisfy { $0.state == .running }, "\(name)")
+    }
+}
+
+private typealias Answers = [(node: String, at: Double, NodeSignal.Answer)]
+
+private let names = ["a", "b", "c"]
+
+private func evidence(_ answers: Answers) -> NodeEvidence {
+    var evidence = NodeEvidence()
+    evidence.see(NodeSignal(node: "a", from: 0, to: 0, answer: .list(["a": .up, "b": .up, "c": .up], drained: [])))
+    for name in names { evidence.see(NodeSignal(node: name, from: 1, to: 2, answer: .heartbeat(.answers))) }
+    for (node, time, answer) in answers {
+        evidence.see(NodeSignal(node: node, from: time, to: time + 1, answer: answer))
+    }
+    return evidence
+}
+
+@Test("no node is blamed for the console's own network, for one late answer, or for a closed management port")
+func noFalseAlarm() {
+    func heartbeats(_ answer: Heartbeat, at time: Double) -> Answers { names.map { ($0, time, .heartbeat(answer)) } }
+    let ownNetwork = heartbeats(.silent, at: 5_000) + heartbeats(.silent, at: 8_000)
+    let lateHeartbeat: Answers = [("b", 5_000, .heartbeat(.silent)), ("a", 6_000, .heartbeat(.answers))]
+    let lateMember: Answers =
+        [("a", 5_000, .members(["a": .up, "b": .silent, "c": .silent]))] + heartbeats(.answers, at: 8_000)
+    let closedPort: Answers = [
+        ("b", 5_000, .heartbeat(.refused)), ("a", 5_100, .members(["a": .up, "b": .up, "c": .up])),
+        ("a", 7_000, .heartbeat(.answers)), ("b", 7_000, .heartbeat(.refused)),
+    ]
+    for answers in [ownNetwork, lateHeartbeat, lateMember, closedPort] {
+        #expect(evidence(answers).nodes.values.allSatisfy { $0.state == .running }, "\(answers)")
+    }
+}
+
+@Test("behind a load balancer a member that is missed twice is silent, and the console says what it cannot know")
+func loadBalancer() {
+    var evidence = evidence([])
+    for name in names { evidence.forget(name) }
+    for time in [5_000.0, 7_000] {
+        #expect(evidence.nodes["b"]?.state == .running)
+        evidence.see(
+            NodeSignal(node: "", from: time, to: time + 2_000, answer: .members(["a": .up, "b": .silent, "c": .up])))
+    }
+    #expect(evidence.nodes["b"]?.state == .silent && evidence.hasHangingLists)
+    #expect(evidence.nodes["b"]?.evidence.contains("cannot be known") == true)
+}
+
+@Test("in calm each node gets a heartbeat a second, and the cluster one question with a login")
+func calmPace() {
+    var watch = NodeWatch(endpoints: 3)
+    for (index, name) in names.enumerated() { _ = watch.see(name, at: index) }
+    let queues = (1...10).map { QueueID(vhost: "/", name: "q\($0)") }
+    let situation = NodeWatch.Situation(evidence: evidence([]), queues: queues, leaderless: [], endpoint: 0)
+    var (now, asked) = (Duration.zero, [NodeWatch.Question]())
+    while now < .seconds(30) {
+        let (questions, wake) = watch.plan(situation, at: now)
+        for question in questions { _ = watch.finish(question, .failed(nil), at: now) }
+        (now, asked) = (wake, asked + questions)
+    }
+    #expect(asked.count { $0.kind == .heartbeat(neighbour: nil) } == 90)
+    #expect(asked.count { $0.kind == .members } == 30 && asked.count == 123)
+    #expect(Set(asked.compactMap(\.queue)) == Set(queues))
+}
+
+@Test("while lists hang only the nodes are requested, and a list that was in flight is suspect afterwards")
+func heldLists() throws {
+    let list = Resource.list(PolledList("connections", isCachedByBroker: true) { _, _ in 0 })
+    var poller = Poller(endpoints: 1, visible: [.nodes, list])
+    let first = try #require(poller.wake(at: .zero).fetches.first)
+    let open = poller.finish(first.id, .capabilities(.init(product: .rabbitMQ, version: "4.3.6")), at: .zero).fetches
+    #expect(open.map(\.resource) == [.nodes, list])
+    _ = poller.take(Poller.Care(holdsLists: true), endpoint: nil, at: .seconds(3))
+    let next = open.flatMap {
+        poller.finish($0.id, .failed(.timedOut("a", after: .seconds(20))), at: .seconds(20)).fetches
+    }
+    #expect(next.map(\.resource) == [.nodes] && poller.capabilities != nil)
+    let again = try #require(poller.take(Poller.Care(), endpoint: nil, at: .seconds(63)).fetches.first)
+    #expect(poller.suspect(again.id, at: .seconds(64)) == list && poller.suspect(again.id, at: .seconds(500)) == nil)
+}
