@@ -15,7 +15,7 @@ extension RemoteEndpoint {
         var totals = request
         totals.withStatistics = false
         var page = try await queues(totals, capabilities)
-        try await addSettings(to: &page.items, vhost: request.vhost)
+        try await addSettings(to: &page, of: request)
         return page
     }
 

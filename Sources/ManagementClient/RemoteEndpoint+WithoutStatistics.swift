@@ -21,10 +21,17 @@ extension RemoteEndpoint {
         queue.messagesUnacknowledged = totals.messagesUnacknowledged
     }
 
-    /// Adds what the list with counts leaves out: the policies of classic queues, and the members of streams.
-    func addSettings(to queues: inout [QueueInfo], vhost: String?) async throws(EndpointError) {
+    /// Adds what the list with counts leaves out: the policies of classic queues, the members of streams, and the queues
+    /// that cannot be asked for their counts because their node is down (RabbitMQ 4.3.6).
+    func addSettings(to page: inout Page<QueueInfo>, of request: QueuePageRequest) async throws(EndpointError) {
+        var queues = page.items
+        let (vhost, listed) = (request.vhost, Set(queues.map(\.id)))
+        let isAll = page.isWhole && request.nameFilter.isEmpty
         let settings: [QueueID: QueueInfo]
-        if let last = recent.withLock({ $0.settings }), last.vhost === vhost, .now - last.at < Self.settingsLifetime {
+        // Only a new list tells whether a missing queue was deleted.
+        if let last = recent.withLock({ $0.settings }), last.vhost === vhost, .now - last.at < Self.settingsLifetime,
+            !isAll || last.queues.keys.allSatisfy(listed.contains)
+        {
             settings = last.queues
         } else {
             let all = Dictionary(try await everyQueue(vhost: vhost).map { ($0.id, $0) }) { $1 }
@@ -37,6 +44,10 @@ extension RemoteEndpoint {
             queues[place].operatorPolicy = known.operatorPolicy
             queues[place].members = queues[place].members ?? known.members
         }
+        if isAll { queues += settings.values.filter { !listed.contains($0.id) }.sorted { $0.id < $1.id } }
+        let isUnsorted = page.isUnsorted
+        page = page.replacingItems(by: queues)
+        page.isUnsorted = isUnsorted
     }
 
     /// Adds the alarms to the nodes that run, from the health check. If the broker has no such check, they stay unknown.

@@ -77,7 +77,7 @@ struct FailoverPanelTests {
                 && screen.contains { $0.contains("leader lost") }
                 && screen.contains { $0.contains("elected") }
                 && screen.count { $0.contains("127.0.0.1:") && $0.hasSuffix("s… │") } == 1
-                && screen.contains { $0.contains("   lost 0   ") }
+                && screen.contains { $0.contains("  lost 0  ") }
         }
 
         try await cluster.killNode(3)

@@ -133,7 +133,9 @@ private struct Report {
         for (place, moment) in moments.enumerated() {
             let isOld = moment.state.status != .live || moment.state.cluster.hasHangingLists
             if isOld, since == nil { since = moment.state.queues.sampledAt ?? moment.state.time }
-            guard !isOld || place == moments.count - 1, let start = since.take() else { continue }
+            guard !isOld || place == moments.count - 1, let start = since.take(),
+                moment.state.time - start > .seconds(10)
+            else { continue }
             gaps.append("Rates and lists from \(clock(start)) to \(clock(moment.state.time)): the broker gave none.")
         }
         if recording.isCutOff { gaps.append("Anything after \(clock(last.time)): the file is cut off.") }

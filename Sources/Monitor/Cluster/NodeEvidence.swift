@@ -36,6 +36,10 @@ public struct NodeEvidence: Hashable, Sendable, Codable {
     /// Failed heartbeats that no other node confirms count once they span this time.
     private static let patience = 1_000.0
 
+    /// A node that answers again, and has not joined the others after this time, is cut off. RabbitMQ 3.10 stays so
+    /// after a long freeze.
+    private static let joinTime = 15_000.0
+
     /// The state of each listed node; empty if the nodes are not asked.
     public private(set) var nodes: [String: ClusterNode] = [:]
     private(set) var pulses: [String: Pulse] = [:]
@@ -61,7 +65,9 @@ public struct NodeEvidence: Hashable, Sendable, Codable {
                 uniqueKeysWithValues: listed.map { name, reach in
                     (name, nodes[name] ?? ClusterNode(name: name, state: reach == .gone ? .down : .running))
                 })
-            see(listed, signal, isList: true)
+            // A list that has hung names the nodes that ran when it was asked for.
+            let hasHung = signal.to - signal.from > 3 * Self.patience
+            see(listed.filter { !hasHung || $0.value.isMiss }, signal, isList: true)
         }
         judge(at: signal.to)
     }
@@ -232,7 +238,7 @@ public struct NodeEvidence: Hashable, Sendable, Codable {
         }
         let misses = running.map { observer in running.compactMap { miss(of: $0, by: observer) } }
         guard let first = misses.joined().min(by: { $0.since < $1.since }) else { return nil }
-        if old.hasLeft || old.state == .silent {
+        if old.hasLeft || old.state == .silent, pulses[name].map({ $0.askedAt - $0.since < Self.joinTime }) == true {
             return ClusterNode(name: name, state: .starting, evidence: "answers us, and has not joined the others yet")
         }
         // Two reports are needed. A node that returns is missed for a moment, and that cuts nobody off.
