@@ -77,7 +77,7 @@ struct ActionCheck {
         case .faster: #expect(press().isEmpty && state.status?.text == "faster: only in warren replay")
         case .savePast:
             _ = state.update(.monitor(state.monitor), at: state.now)
-            #expect(press().contains { if case .request(let request) = $0 { request.base is SavePast } else { false } })
+            #expect(press().contains { if case .save(let saved) = $0 { saved.past.moments.count == 1 } else { false } })
         case .mark, .markRange, .markAll, .invertMarks: checkMarks()
         case .faultMenu, .restartNode, .watch, .probe, .addReplica, .removeReplica, .transferLeader,
             .rebalance:

@@ -129,7 +129,7 @@ struct Session {
             Task { mailbox.post(.verified(mutation, isDone: await mutation.isDone(at: endpoint))) }
         case .stop(let job): jobs[job]?.cancel()
         case .request(let request): request.base.send(services)
-        case .copy, .export, .redraw, .suspend: desk.run(effect)
+        case .copy, .export, .save, .redraw, .suspend: desk.run(effect)
         case .openContext(let ticket, let name, let login): openContext(name, login: login, ticket)
         case .showContext(let name): wantedContext = name
         case .notify(let notice): notify(notice)

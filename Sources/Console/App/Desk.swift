@@ -24,6 +24,7 @@ struct Desk {
         switch effect {
         case .copy(let text): copy(text)
         case .export(let table): export(table)
+        case .save(let past): past.write(mailbox)
         case .redraw: screen.redraw()
         case .suspend:
             screen.suspend()

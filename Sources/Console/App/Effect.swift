@@ -20,6 +20,8 @@ enum Effect: Hashable, Sendable {
     case copy(String)
     /// Write this table to a new file in the working directory; answer in the same way.
     case export(TableExport)
+    /// The same for the past that the console remembers.
+    case save(SavePast)
     /// Open this context and wait until it answers; answer with ``ConsoleEvent/contextOpened(_:_:)``.
     case openContext(Ticket, String, Login?)
     /// Put the state of this open context on the screen.

@@ -61,7 +61,7 @@ extension RecordingWriter {
 }
 
 /// Saves the past that a console has in its memory.
-struct SavePast: Request {
+struct SavePast: Hashable, Sendable {
     let past: StateHistory
     let events: [LoggedEvent]
     let broker: String
@@ -69,16 +69,17 @@ struct SavePast: Request {
     static func == (left: Self, right: Self) -> Bool { left.events == right.events && left.broker == right.broker }
     func hash(into hasher: inout Hasher) { hasher.combine(broker) }
 
-    func send(_ context: BrokerServices) {
+    /// Writes a new file in the working directory, and posts the result.
+    func write(_ mailbox: Mailbox<ConsoleEvent>) {
         Task {
             let path = "warren-\(Date().formatted(.iso8601.dateSeparator(.omitted).timeSeparator(.omitted))).jsonl.gz"
             do throws(RecordingError) {
                 let writer = try RecordingWriter(path: path)
                 try writer.add(past, events, of: broker)
                 writer.close()
-                context.post(.done("saved; 'warren replay \(path)' shows it"))
+                mailbox.post(.done("saved; 'warren replay \(path)' shows it"))
             } catch {
-                context.post(.trouble("\(error)"))
+                mailbox.post(.trouble("\(error)"))
             }
         }
     }
@@ -94,6 +95,6 @@ extension Action {
             past.close()
             guard let first = past.moments.first?.state else { return state.refuse("The broker has not answered yet.") }
             let events = state[EventsPanel.self].events.filter { $0.time >= first.wallClock }
-            return [.request(AnyRequest(base: SavePast(past: past, events: events, broker: state.brokerName)))]
+            return [.save(SavePast(past: past, events: events, broker: state.brokerName))]
         })
 }
