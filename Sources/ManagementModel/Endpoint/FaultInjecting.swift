@@ -87,7 +87,7 @@ public struct FaultState: Hashable, Sendable, Codable {
         case crashed
         /// It does not run or cannot be reached; the cause is unknown.
         case down
-        /// It answers nobody, and has not closed its connections: it is frozen, or its machine or network is gone.
+        /// The node does not answer, but its connections are open: it is frozen, or its machine or network is gone.
         case silent
         /// It answers the console, but does not reach a majority of the nodes. Its clients stay connected and wait.
         case cutOff = "cut off"

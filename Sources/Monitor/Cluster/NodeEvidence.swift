@@ -94,7 +94,7 @@ public struct NodeEvidence: Hashable, Sendable, Codable {
         views = views.mapValues {
             $0.filter { $0.value.isFromList || signal.to - $0.value.askedAt < Self.viewLifetime }
         }
-        // Only the newest list counts, whichever node gave it.
+        // A new list of nodes replaces the lists that other nodes gave earlier.
         if isList {
             for observer in views.keys where observer != signal.node {
                 views[observer] = views[observer]?.filter { !$0.value.isFromList }
@@ -192,7 +192,7 @@ public struct NodeEvidence: Hashable, Sendable, Codable {
     private func stateByReports(of old: ClusterNode) -> ClusterNode {
         let isDrained = drained.contains(old.name)
         guard let report = reports(about: old.name).first else {
-            // Nobody reports of the one node that is asked.
+            // With one URL, no other node reports about the node behind that URL.
             return ClusterNode(name: old.name, state: isDrained ? .draining : .running)
         }
         func node(_ state: ClusterNode.State, _ evidence: String) -> ClusterNode {
@@ -241,7 +241,7 @@ public struct NodeEvidence: Hashable, Sendable, Codable {
         if old.hasLeft || old.state == .silent, pulses[name].map({ $0.askedAt - $0.since < Self.joinTime }) == true {
             return ClusterNode(name: name, state: .starting, evidence: "answers us, and has not joined the others yet")
         }
-        // Two reports are needed. A node that returns is missed for a moment, and that cuts nobody off.
+        // One report of a miss is too few. A peer that has just returned is missed for a moment, so it does not count.
         guard old.state == .cutOff || misses.reduce(0, { $0 + ($1.map(\.count).max() ?? 0) }) > 1,
             apart.contains(where: { nodes[$0].map { $0.isServing || $0.state == .cutOff } == true })
         else { return nil }
