@@ -116,9 +116,11 @@ def messages(bench):
         admin.run(f"get queue=q ackmode=ack_requeue_false payload_file={file.name}", hide=file.name)
         admin.steps[-1].append(file.read())
     admin.run("-f pretty_json get queue=q ackmode=reject_requeue_false")
-    admin.wait(bench.connection(), "list queues", "q\t2")
+    # RabbitMQ collects the count of consumers apart from those of messages, so either may be missing for a while.
+    counts = "list queues name messages messages_ready messages_unacknowledged consumers"
+    admin.wait(bench.connection(), counts, "q\t2\t2\t0\t0")
     admin.run(
-        "list queues", "list queues name messages_ready messages_unacknowledged consumers", "purge queue name=q",
+        "list queues", counts, "purge queue name=q",
         "purge queue name=none", "get queue=q",
         """declare queue name=full arguments='{"x-max-length":1,"x-overflow":"reject-publish"}'""",
         "publish routing_key=full payload=1", "publish routing_key=full payload=2")
