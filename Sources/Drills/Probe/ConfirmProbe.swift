@@ -105,7 +105,6 @@ package struct ConfirmProbe: ConfirmProbing {
 private final class ProbeRun: Sendable {
     /// Publishing pauses at this many unconfirmed messages on one route.
     private static let maxUnconfirmed = 100
-    private static let retry: Duration = .milliseconds(200)
     /// After the loss of a node, some channels of RabbitMQ 3.10 refuse every message for good; a new one accepts them.
     private static let maxRefusals = 5
 
@@ -137,14 +136,16 @@ private final class ProbeRun: Sendable {
                 failure = error
             }
             ledger.withLock { $0.note(trouble: failure.map { "\($0)" }, of: node) }
-        } while (try? await Task.sleep(for: Self.retry)) != nil
+        } while (try? await Task.sleep(for: ProbeReading.interval)) != nil
     }
 
-    /// Works on every queue until one of them fails. Each has its own channel, so that none waits for another.
+    /// Works on every queue until one of them fails. Each publisher and consumer has its own channel, so that none
+    /// waits for another.
     private func work(on connection: ClientConnection, as node: Int) async -> ClientError? {
         await withTaskGroup(of: ClientError?.self) { group in
             for queue in queues.indices {
-                group.addTask { await self.work(on: connection, ProbeLedger.Route(node: node, queue: queue)) }
+                group.addTask { await self.publish(on: connection, ProbeLedger.Route(node: node, queue: queue)) }
+                group.addTask { await self.consume(self.queues[queue], on: connection) }
             }
             let failure = await group.next()
             group.cancelAll()
@@ -153,14 +154,34 @@ private final class ProbeRun: Sendable {
         }
     }
 
-    private func work(on connection: ClientConnection, _ route: ProbeLedger.Route) async -> ClientError? {
+    private func consume(_ queue: String, on connection: ClientConnection) async -> ClientError? {
+        let (failures, fail) = AsyncStream.makeStream(of: ClientError.self)
+        do {
+            let channel = try await connection.openChannel()
+            channel.onLoop { channel in
+                channel.onDelivery = { [self, unowned channel] delivery in
+                    if let number = Int(String(decoding: delivery.body, as: UTF8.self)) {
+                        ledger.withLock { $0.deliver(number) }
+                    }
+                    channel.acknowledge(delivery.tag, multiple: false)
+                }
+                channel.onCancel = { _ in fail.yield(.unreachable("the broker cancelled the consumer")) }
+                channel.onEnd = { fail.yield($0) }
+            }
+            try await channel.call(BasicConsume(queue: queue))
+        } catch {
+            return error
+        }
+        return await failures.first { _ in true }
+    }
+
+    private func publish(on connection: ClientConnection, _ route: ProbeLedger.Route) async -> ClientError? {
         let (queue, tally) = (queues[route.queue], Tally())
         let channel: ClientChannel
         do {
             channel = try await connection.openChannel()
             channel.onLoop { self.listen(to: $0, route, tally) }
             try await channel.call(ConfirmSelect())
-            try await channel.call(BasicConsume(queue: queue))
         } catch {
             return error
         }
@@ -188,13 +209,6 @@ private final class ProbeRun: Sendable {
             tally.refusals = isAck ? 0 : tally.refusals + 1
             if tally.refusals >= Self.maxRefusals { tally.fail(.unreachable("every message was refused")) }
         }
-        channel.onDelivery = { [self, unowned channel] delivery in
-            if let number = Int(String(decoding: delivery.body, as: UTF8.self)) {
-                ledger.withLock { $0.deliver(number) }
-            }
-            channel.acknowledge(delivery.tag, multiple: false)
-        }
-        channel.onCancel = { _ in tally.fail(.unreachable("the broker cancelled the consumer")) }
         channel.onEnd = { tally.fail($0) }
     }
 
