@@ -3,6 +3,7 @@ import Auth
 import Broker
 import Journal
 import LocalCluster
+import ManagementModel
 import ManagementServer
 import ServerTLS
 import Terminal

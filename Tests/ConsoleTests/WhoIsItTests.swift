@@ -37,7 +37,7 @@ func stuckClient() throws {
     }
     var state = try Fixture.console(monitor: monitor)
     _ = state.press(["j", "j", "j", .enter])
-    #expect(state.lines.contains { $0.contains("pay-worker-2 (1)       10 yes pay  pay-2") })
+    #expect(state.lines.contains { $0.contains("pay-worker-2 (1)       10  yes pay  pay-2") })
     #expect(state.lines.joined().contains("Blocked until pay-worker-2"))
 }
 

@@ -266,6 +266,9 @@ func stillSafe() {
         StillSafe(Fixture.recording(now: 9_000)).sentence
             == "Still safe: 3 of 3 is a majority. If one node fails, no replicated queue stops. mail is stored only on warren2."
     )
+    var polled = FailoverRecording()
+    polled.merge(Fixture.answer(), isPolled: true)
+    #expect(StillSafe(polled).sentence.hasSuffix("; the probe has lost nothing."))
     var recording = FailoverRecording()
     var answer = Fixture.answer()
     answer.nodes[0].state = .minority

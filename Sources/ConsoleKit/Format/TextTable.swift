@@ -10,7 +10,10 @@ package enum TextTable {
         }
         return rows.map { cells in
             cells.enumerated().map { place, text in
-                if figures.contains(place) { return TextWidth.padLeft(text, widths[place]) }
+                if figures.contains(place) {
+                    let isBeforeText = place == figures.last && place < cells.count - 1
+                    return TextWidth.padLeft(text, widths[place]) + (isBeforeText ? " " : "")
+                }
                 return place == cells.count - 1 ? text : text.cell(widths[place])
             }.joined(separator: " ")
         }

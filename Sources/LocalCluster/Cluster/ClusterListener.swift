@@ -1,4 +1,5 @@
 internal import AMQPServer
+internal import ManagementModel
 internal import NIOCore
 internal import ServerTLS
 

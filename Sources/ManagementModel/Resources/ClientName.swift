@@ -32,10 +32,9 @@ extension ChannelDetails {
     public var address: String? { authority(peerHost, peerPort) }
 }
 
-/// An IPv6 address stands in brackets (RFC 3986 §3.2.2).
 private func authority(_ host: String?, _ port: Int?) -> String? {
     guard let host, let port else { return nil }
-    return host.contains(":") && host.first != "[" ? "[\(host)]:\(port)" : "\(host):\(port)"
+    return "\(host):\(port)".bracketingHost
 }
 
 extension ChannelInfo {

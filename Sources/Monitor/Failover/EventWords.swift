@@ -23,7 +23,7 @@ extension ClusterTimeline.Event {
         case .promoted: base = "mirror \(node) promoted"
         case .unavailable: base = "stored only on \(node)" + (text.isEmpty ? ", which cannot be reached" : "")
         case .available: base = "back on \(node)"
-        case .caughtUp: base = "\(node) has caught up"
+        case .caughtUp: base = queue == nil ? "has caught up" : "\(node) has caught up"
         case .mirrorLost: base = "continues without mirror \(node)"
         case .dataLost: base = "\(node) has lost its data, starts empty"
         }

@@ -67,6 +67,8 @@ public struct FailoverRecording: Hashable, Sendable {
     /// Time of the first poll, if the recording is built from polls: nothing is known of the time before. Nil if the
     /// broker records its timeline itself.
     private var firstPoll: Double?
+    /// Whether the recording is built from polls. Its `clients` are then those of the probe.
+    var isPolled: Bool { firstPoll != nil }
     /// Whether nothing has been recorded.
     public var isEmpty: Bool { nodes.isEmpty && queues.isEmpty && events.isEmpty }
 

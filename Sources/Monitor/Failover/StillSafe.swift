@@ -16,6 +16,7 @@ public struct StillSafe: Sendable {
     public var alone: [(queue: String, node: String)]
     /// Messages lost so far; nil if nothing counts them.
     public var lost: Int?
+    private let countsOnlyProbe: Bool
 
     /// Whether the nodes that serve are a majority.
     public var hasMajority: Bool { up * 2 > total }
@@ -29,7 +30,7 @@ public struct StillSafe: Sendable {
         inMinority = recording.queues.filter(\.isInMinority).map(\.id.name)
         next = []
         alone = []
-        lost = recording.clients?.lost
+        (lost, countsOnlyProbe) = (recording.clients?.lost, recording.isPolled)
         for queue in recording.queues {
             let online = queue.online.count
             switch queue.type {
@@ -66,7 +67,7 @@ public struct StillSafe: Sendable {
         }
         guard hasMajority else {
             return "\(up) of \(total) is not a majority: quorum queues and declarations are stopped"
-                + (Self.ending(lost: lost) ?? "; confirmed messages are kept.")
+                + (losses ?? "; confirmed messages are kept.")
         }
         guard inMinority.isEmpty else {
             return "\(up) of \(total) nodes are up, but too few members of \(Self.list(inMinority)): no confirms until "
@@ -78,7 +79,7 @@ public struct StillSafe: Sendable {
         if losesMajority || !next.isEmpty {
             sentence += " If one more node fails, " + (next.isEmpty ? "the cluster" : Self.list(next))
             sentence += next.count > 1 ? " stop" : " stops"
-            sentence += Self.ending(lost: lost) ?? "."
+            sentence += losses ?? "."
         } else {
             sentence += " If one node fails, no replicated queue stops."
             if isFull, let first = alone.first { sentence += " \(first.queue) is stored only on \(first.node)." }
@@ -87,8 +88,10 @@ public struct StillSafe: Sendable {
     }
 
     /// The end of a sentence, with the number of messages lost so far; nil if nothing counts them.
-    private static func ending(lost: Int?) -> String? {
-        lost.map { $0 == 0 ? "; nothing is lost." : "; \($0) lost so far." }
+    private var losses: String? {
+        guard let lost else { return nil }
+        if countsOnlyProbe { return "; the probe has lost \(lost == 0 ? "nothing" : "\(lost)")." }
+        return lost == 0 ? "; nothing is lost." : "; \(lost) lost so far."
     }
 
     private static func list(_ names: [String]) -> String {
