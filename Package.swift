@@ -68,7 +68,7 @@ let package = Package(
         // Leaves: they import only the C libraries.
         .systemLibrary(name: "CNcurses"),
         .systemLibrary(name: "CMalloc"),
-        // Recordings are gzip files, which zlib can write in pieces and read up to a cut.
+        // Recordings are gzip files, which zlib can write in pieces and read up to a cut. Bodies may be packed too.
         .systemLibrary(name: "CZlib"),
         .target(name: "Bytes", swiftSettings: settings),
         .target(name: "AMQP", dependencies: ["Bytes"], swiftSettings: settings),
@@ -90,7 +90,9 @@ let package = Package(
         .target(name: "ManagementModel", swiftSettings: settings),
         .target(name: "Pagination", dependencies: ["ManagementModel", "Pattern"], swiftSettings: settings),
         .target(name: "Policy", dependencies: ["ManagementModel", "Pattern"], swiftSettings: settings),
-        .target(name: "MessagesModel", dependencies: ["ManagementModel", "Policy"], swiftSettings: settings),
+        .target(
+            name: "MessagesModel", dependencies: ["AMQP", "CZlib", "ManagementModel", "Policy"], swiftSettings: settings
+        ),
         .target(name: "DrillModel", dependencies: ["ManagementModel"], swiftSettings: settings),
         .target(name: "Terminal", dependencies: ["CNcurses", "POSIX"], swiftSettings: settings),
         .target(
@@ -188,7 +190,7 @@ let package = Package(
             name: "Console",
             dependencies: [
                 "Audit", "Config", "ConsoleKit", "CZlib", "Monitor", "Terminal", "ManagementModel", "Pattern", "POSIX",
-                "DrillModel", "MessagesModel", "Policy",
+                "AMQP", "DrillModel", "MessagesModel", "Policy",
                 .product(name: "Yams", package: "Yams"),
             ],
             resources: ["dark", "light", "high-contrast", "colour-blind-safe", "terminal", "mono"].map {
@@ -227,7 +229,7 @@ let package = Package(
             dependencies: [
                 "Console", "Drills", "Messages", "Monitor", "AMQPServer", "ManagementClient", "ManagementServer",
                 "Audit", "Broker", "Config", "Proxy", "Auth", "AMQPClient", "Terminal", "ManagementModel", "CMalloc",
-                "Journal", "POSIX", "ServerTLS", "DrillModel", "Load", "LocalCluster",
+                "Journal", "POSIX", "ServerTLS", "DrillModel", "Load", "LocalCluster", "MessagesModel",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
             ],
@@ -289,6 +291,7 @@ let package = Package(
             name: "MessagesTests",
             dependencies: [
                 "Messages", "AMQPClient", "AMQPServer", "AMQP", "Auth", "Broker", "ManagementModel", "MessagesModel",
+                "TestSupport",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ],
@@ -332,7 +335,7 @@ let package = Package(
             name: "ConsoleTests",
             dependencies: [
                 "Audit", "Config", "Console", "Monitor", "Terminal", "ManagementModel", "Pattern", "POSIX",
-                "SeededRandom", "Proxy", "TestSupport", "DrillModel", "MessagesModel", "Pagination",
+                "SeededRandom", "Proxy", "TestSupport", "DrillModel", "MessagesModel", "Pagination", "AMQP",
             ],
             exclude: ["Goldens"], swiftSettings: settings),
         .testTarget(

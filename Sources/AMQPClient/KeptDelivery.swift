@@ -16,6 +16,13 @@ public struct KeptDelivery: Sendable {
         body = Array(delivery.message.body)
     }
 
+    /// A delivery of a message from elsewhere. `header` is the payload of a content header; longer names are cut to 255
+    /// bytes.
+    public init(tag: UInt64, exchange: String, routingKey: String, header: [UInt8], body: [UInt8]) {
+        (self.tag, isRedelivered, self.header, self.body) = (tag, false, header, body)
+        address = [exchange, routingKey].flatMap { [UInt8(clamping: $0.utf8.count)] + $0.utf8.prefix(255) }
+    }
+
     /// Passes the delivery to `taker`; its bytes are valid during the call.
     public func give(to taker: (ClientChannel.Delivery) -> Void) {
         address.withUnsafeBytes { address in

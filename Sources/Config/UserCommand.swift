@@ -27,7 +27,7 @@ package struct UserCommand: Sendable {
     var hasTerminal: Bool
     /// The standard input of a command without a terminal.
     package var input: String
-    /// Whether the standard output is returned or dropped.
+    /// Whether the standard output is returned. Otherwise it goes to the terminal, or without one is dropped.
     var isOutputKept: Bool
     /// Whether the error output of a command without a terminal goes to this program's or is dropped.
     var showsErrors = false
@@ -101,8 +101,9 @@ package struct UserCommand: Sendable {
         // A command need not read its input. The write then fails, which must not end this program.
         if !input.isEmpty { signal(SIGPIPE, SIG_IGN) }
         let source: any InputProtocol = hasTerminal ? FileDescriptorInput.currentStandardInput : Input(text: input)
-        let output: any OutputProtocol =
-            isOutputKept ? BytesOutput.bytes(limit: YAMLFile.maxSize) : DiscardedOutput.discarded
+        let shown: any OutputProtocol =
+            hasTerminal ? FileDescriptorOutput.currentStandardOutput : DiscardedOutput.discarded
+        let output = isOutputKept ? BytesOutput.bytes(limit: YAMLFile.maxSize) : shown
         let errors: any ErrorOutputProtocol =
             hasTerminal || showsErrors ? FileDescriptorOutput.currentStandardError : DiscardedOutput.discarded
         return try await execute(source, output, errors)

@@ -31,7 +31,7 @@ public struct ShovelMover: MessageMoving {
     public func move(
         _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
-        guard case .queue(let target) = order.target, !order.holdsMessages, order.body == nil else {
+        guard case .queue(let target) = order.target, order.source == .queue, !order.holdsMessages else {
             // To an exchange, a shovel would drop unroutable messages.
             throw .notBegun("the move", reason: "a shovel only moves all messages, and only to a queue")
         }

@@ -1,6 +1,7 @@
 internal import AMQP
 internal import AMQPClient
 internal import ManagementModel
+internal import MessagesModel
 internal import NIOCore
 
 /// Opens AMQP connections, and proves that each reaches the broker behind a management endpoint.
@@ -151,6 +152,7 @@ extension EndpointError {
     init?(ending what: String, _ error: any Error) {
         switch error {
         case let error as EndpointError: self = error
+        case let error as MessageFileError: self = .notBegun(what, reason: error.description)
         case let error as BrokerProof.Unproven: self = .notBegun(what, reason: error.reason)
         case ClientError.refused(let code, let text):
             self = .refused(what, reason: code == 404 ? text : "\(code) \(text)")

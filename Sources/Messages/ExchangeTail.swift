@@ -64,11 +64,13 @@ final class ExchangeTail: MessageSource {
         let (old, exchange) = (status.withLock { $0.plan.bindings }, order.exchange.name)
         try await inbox.channel.call(
             all: old.subtracting(plan.bindings).map {
-                QueueUnbind(queue: queue, exchange: exchange, routingKey: $0.key, arguments: FieldTable($0.arguments))
+                QueueUnbind(
+                    queue: queue, exchange: exchange, routingKey: $0.key, arguments: FieldTable(json: $0.arguments))
             })
         try await inbox.channel.call(
             all: plan.bindings.subtracting(old).map {
-                QueueBind(queue: queue, exchange: exchange, routingKey: $0.key, arguments: FieldTable($0.arguments))
+                QueueBind(
+                    queue: queue, exchange: exchange, routingKey: $0.key, arguments: FieldTable(json: $0.arguments))
             })
         status.withLock { $0.plan = plan }
     }
@@ -119,34 +121,11 @@ final class ExchangeTail: MessageSource {
     }
 
     private func measureQueue() async throws(ClientError) -> Int {
-        guard case .queueDeclareOK(let found) = try await inbox.channel.call(QueueDeclare(queue: queue, passive: true))
-        else { throw .protocolViolation("a wrong answer to queue.declare") }
-        let waiting = Int(found.messageCount)
+        let waiting = try await inbox.channel.count(queue).ready
         status.withLock {
             $0.waiting = waiting
             $0.wasFull = $0.wasFull || waiting >= order.backlog
         }
         return waiting
-    }
-}
-
-extension FieldTable {
-    /// The arguments of a binding, as the management API has listed them.
-    fileprivate init(_ arguments: [String: JSONValue]) {
-        self.init(arguments.sorted { $0.key < $1.key }.map { Pair(name: $0.key, value: FieldValue($0.value)) })
-    }
-}
-
-extension FieldValue {
-    fileprivate init(_ json: JSONValue) {
-        switch json {
-        case .null: self = .void
-        case .bool(let flag): self = .boolean(flag)
-        case .integer(let number): self = .int64(Int64(number))
-        case .number(let number): self = .double(number)
-        case .string(let text): self = .string(text)
-        case .array(let values): self = .array(values.map(FieldValue.init))
-        case .object(let fields): self = .table(FieldTable(fields))
-        }
     }
 }

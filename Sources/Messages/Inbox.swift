@@ -26,9 +26,8 @@ final class Inbox: Sendable {
     private let connection: ClientConnection
     private let contents = Mutex(Contents())
 
-    init(_ connection: ClientConnection, _ channel: ClientChannel) {
-        self.connection = connection
-        self.channel = channel
+    init(_ connection: ClientConnection) async throws(ClientError) {
+        (self.connection, channel) = (connection, try await connection.openChannel())
     }
 
     /// How many messages have arrived.
@@ -48,7 +47,8 @@ final class Inbox: Sendable {
     }
 
     private func keep(_ delivery: ClientChannel.Delivery, isStream: Bool) {
-        let message = ReadMessage(delivery.message, isFromStream: isStream)
+        var message = ReadMessage(delivery.message, keptBytes: ReadMessage.keptBytes)
+        if isStream { message.offset = message.properties.headers?["x-stream-offset"]?.integer.map(Int.init) }
         if isStream, message.offset == nil { return fail("a message has no offset, so the queue is not a stream") }
         let weight = contents.withLock { contents in
             guard contents.failure == nil else { return 0 }

@@ -13,16 +13,22 @@ extension MessageMover: MessageReading {
         switch order {
         case .tail(let order):
             let plan = try await TailPlan.read(order, at: endpoint)
-            return try await connect("the tail", to: order.exchange, at: endpoint, isStream: false) { inbox in
-                try await ExchangeTail.begin(order, plan, into: inbox, at: endpoint)
+            return try await connect("the tail", to: order.exchange, at: endpoint, isStream: false) {
+                try await ExchangeTail.begin(order, plan, into: Inbox($0), at: endpoint)
+            }
+        case .queue(let id, let count):
+            let queue = try await endpoint.listedQueue(id, withStatistics: false)
+            if queue.type == "stream" { throw .refused("the reading", reason: "\(id.name) is a stream") }
+            return try await connect("the reading", to: id, at: endpoint, isStream: false) {
+                try await QueueHold(id.name, count: count, isAutoDelete: queue.autoDelete != false, on: $0, mover: self)
             }
         case .stream(let id, let start):
             // Any other queue would ignore the offset, and delete the messages that are acknowledged.
             guard try await endpoint.queue(vhost: id.vhost, name: id.name).type == "stream" else {
                 throw .notBegun("reading", reason: "\(id.name) is not a stream")
             }
-            return try await connect("reading the stream", to: id, at: endpoint, isStream: true) { inbox in
-                try await StreamSource.begin(id.name, from: start, into: inbox)
+            return try await connect("reading the stream", to: id, at: endpoint, isStream: true) {
+                try await StreamSource.begin(id.name, from: start, into: Inbox($0))
             }
         }
     }
@@ -30,10 +36,13 @@ extension MessageMover: MessageReading {
     /// Opens a connection for a source, and closes it again if the source does not begin.
     private func connect(
         _ what: String, to object: ObjectID, at endpoint: any Inspecting, isStream: Bool,
-        _ begin: (Inbox) async throws -> any MessageSource
+        _ begin: (ClientConnection) async throws -> any MessageSource
     ) async throws(EndpointError) -> any MessageSource {
         if let problem = object.name.amqpProblem { throw .notBegun(what, reason: problem) }
-        let found = try await addresses()
+        let found: [AMQPURI]
+        do { found = try await addresses() } catch {
+            throw error.isOfAddress ? .notBegun(what, reason: error.message) : error
+        }
         // A read-only console reads streams too.
         let proof = await BrokerProof(origin, at: endpoint, onlyReads: isStream)
         var failure = EndpointError.notBegun(what, reason: "no AMQP address is known")
@@ -46,7 +55,7 @@ extension MessageMover: MessageReading {
                 let opened = try await proof.open(uri, isProven: isProven)
                 connection = opened
                 provenForStreams.withLock { _ = $0.insert(route) }
-                return try await begin(Inbox(opened, try await opened.openChannel()))
+                return try await begin(opened)
             } catch {
                 await connection?.close()
                 if let refusal = EndpointError(ending: what, error) { throw refusal }
@@ -62,7 +71,6 @@ private struct StreamSource: MessageSource {
     private static let prefetch: UInt16 = 100
 
     let inbox: Inbox
-    var tail: TailStatus? { nil }
 
     static func begin(_ name: String, from start: StreamStart, into inbox: Inbox) async throws(ClientError) -> Self {
         try await inbox.consume(name, prefetch: prefetch, isStream: true, ["x-stream-offset": argument(start)])

@@ -62,51 +62,100 @@ public final class MessageMover: MessageMoving {
         return found
     }
 
-    /// Moves messages; see ``MessageMoving``.
+    /// Another broker as the target of a move.
+    public struct Destination: Sendable {
+        fileprivate let mover: MessageMover
+        fileprivate let endpoint: any Inspecting
+        fileprivate let vhost: String
+
+        /// The broker of this mover and this endpoint.
+        public init(_ mover: MessageMover, at endpoint: any Inspecting, vhost: String) {
+            (self.mover, self.endpoint, self.vhost) = (mover, endpoint, vhost)
+        }
+    }
+
+    /// Moves messages; see ``MessageMoving``. Listed messages can only be copied: their reader holds them.
     /// - Throws: Where no address answers, or where the broker refuses to begin.
     public func move(
         _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
-        let found: [AMQPURI]
-        do throws(EndpointError) {
-            found = try await addresses()
-        } catch {
-            return try await moveOtherwise(order, at: endpoint, because: error, report: report)
+        guard order.keeps || order.listed.isEmpty else {
+            throw .notBegun("the move", reason: "the messages are not held")
         }
-        let plan = try await MovePlan.read(order, at: endpoint)
-        let proof = await BrokerProof(origin, at: endpoint, onlyReads: false)
+        do throws(EndpointError) {
+            return try await run(order, at: endpoint, hold: nil, to: nil, report: report)
+        } catch let failure {
+            guard let fallback, order.source == .queue, order.publishes, failure.isOfAddress else { throw failure }
+            do throws(EndpointError) {
+                return try await fallback.move(order, at: endpoint, report: report)
+            } catch .notBegun(let what, let reason) {
+                throw .notBegun(what, reason: "\(reason); over AMQP: \(failure.message)")
+            }
+        }
+    }
+
+    /// Moves the messages of a queue to another broker, with the same promises. It takes no more messages than the queue
+    /// has at the start.
+    public func move(
+        _ order: MoveOrder, at endpoint: any Inspecting, to destination: Destination,
+        report: @escaping @Sendable (MoveTally) -> Void
+    ) async throws(EndpointError) -> MoveTally {
+        try await run(order, at: endpoint, hold: nil, to: destination, report: report)
+    }
+
+    func run(
+        _ order: MoveOrder, at endpoint: any Inspecting, hold: QueueHold?, to other: Destination?,
+        report: @escaping @Sendable (MoveTally) -> Void
+    ) async throws(EndpointError) -> MoveTally {
+        if order.listed.contains(where: { $0.isCut || $0.header.isEmpty }) {
+            throw .notBegun("the move", reason: "only a part of a message was read")
+        }
+        let plan = try await MovePlan.read(order, at: endpoint, to: other.map { ($0.endpoint, $0.vhost) })
+        let (loop, own) = (
+            MultiThreadedEventLoopGroup.singleton.next(), Destination(self, at: endpoint, vhost: order.from.vhost)
+        )
+        var (consuming, publishing): (MoveRun.End?, MoveRun.End?)
+        let result: Result<MoveTally, EndpointError>
+        do {
+            if order.source == .queue { consuming = try await Self.connect(to: own, on: loop) }
+            if order.publishes { publishing = try await Self.connect(to: other ?? own, on: loop) }
+            let run = try await MoveRun.prepare(
+                order, plan, consuming: consuming, hold: hold, publishing: publishing, isAway: other != nil, on: loop,
+                report: report)
+            result = .success(await run.run())
+        } catch {
+            result = .failure(EndpointError(ending: "the move", error) ?? .unreachable("AMQP", reason: "\(error)"))
+        }
+        for end in [consuming, publishing] { await end?.connection.close() }
+        return try result.get()
+    }
+
+    /// Connects to the first address of a broker that answers.
+    private static func connect(to broker: Destination, on loop: any EventLoop) async throws -> MoveRun.End {
+        let found = try await broker.mover.addresses()
+        let proof = await BrokerProof(broker.mover.origin, at: broker.endpoint, onlyReads: false)
         var failure = EndpointError.unreachable("AMQP", reason: "no address is known")
         for var uri in found {
-            uri.virtualHost = order.from.vhost
-            var connections: [ClientConnection] = []
+            uri.virtualHost = broker.vhost
             do {
-                let loop = MultiThreadedEventLoopGroup.singleton.next()
-                for _ in 0..<2 { connections.append(try await proof.open(uri, on: loop)) }
-                let tally = try await MoveRun.prepare(
-                    order, plan, user: uri.hasExternalLogin ? nil : uri.user, consuming: connections[0],
-                    publishing: connections[1], at: endpoint, report: report
-                ).run()
-                for connection in connections { await connection.close() }
-                return tally
+                return MoveRun.End(connection: try await proof.open(uri, on: loop), uri: uri, endpoint: broker.endpoint)
             } catch {
-                for connection in connections { await connection.close() }
                 if let refusal = EndpointError(ending: "the move", error) { throw refusal }
                 let atProxy = if case ClientError.proxyFailed = error { true } else { false }
                 failure = .unreachable("\(uri)", reason: "\(error)", atProxy: atProxy)
             }
         }
-        return try await moveOtherwise(order, at: endpoint, because: failure, report: report)
+        throw failure
     }
+}
 
-    private func moveOtherwise(
-        _ order: MoveOrder, at endpoint: any Inspecting, because failure: EndpointError,
-        report: @escaping @Sendable (MoveTally) -> Void
-    ) async throws(EndpointError) -> MoveTally {
-        guard let fallback else { throw failure }
-        do throws(EndpointError) {
-            return try await fallback.move(order, at: endpoint, report: report)
-        } catch .notBegun(let what, let reason) {
-            throw .notBegun(what, reason: "\(reason); over AMQP: \(failure.message)")
+extension EndpointError {
+    /// Whether AMQP cannot be used here: no address answers, or none may be used.
+    var isOfAddress: Bool {
+        switch self {
+        case .unreachable: true
+        case .refused(let resource, _): resource.hasPrefix("AMQP at ")
+        default: false
         }
     }
 }

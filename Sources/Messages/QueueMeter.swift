@@ -1,4 +1,3 @@
-internal import AMQP
 internal import AMQPClient
 internal import ManagementModel
 
@@ -42,12 +41,12 @@ struct QueueMeter: Sendable {
 
     private func count(_ queue: String) async throws(EndpointError) -> TargetRoom.Length {
         if let problem = queue.amqpProblem { throw unknown(queue, problem) }
-        let reply: Method
-        do throws(ClientError) { reply = try await channel.call(QueueDeclare(queue: queue, passive: true)) } catch {
+        do throws(ClientError) {
+            let (ready, consumers) = try await channel.count(queue)
+            return TargetRoom.Length(ready: ready, hasConsumers: consumers > 0)
+        } catch {
             throw unknown(queue, "\(error)")
         }
-        guard case .queueDeclareOK(let found) = reply else { throw unknown(queue, "a wrong answer to queue.declare") }
-        return TargetRoom.Length(ready: Int(found.messageCount), hasConsumers: found.consumerCount > 0)
     }
 
     private func unknown(_ queue: String, _ reason: String) -> EndpointError {

@@ -39,13 +39,14 @@ struct TargetRoom {
     private static let maxKnownRoutes = 1_000
 
     let plan: MovePlan
-    private let source: String
+    /// The queue that the messages come from, if it is on this broker, and how many of them a reader holds.
+    private let source: String?
+    private let held: Int
     private var gauges: [ExactName: Gauge] = [:]
     private var routes: [[ExactName]: [String]] = [:]
 
-    init(_ plan: MovePlan, source: String) {
-        self.plan = plan
-        self.source = source
+    init(_ plan: MovePlan, source: String?, held: Int = 0) {
+        (self.plan, self.source, self.held) = (plan, source, held)
     }
 
     /// Whether a queue was measured.
@@ -65,7 +66,7 @@ struct TargetRoom {
     mutating func record(_ length: Length, of queue: String) {
         var gauge = gauges[queue.exact] ?? Gauge()
         // The source does not count the messages that the move holds, but it gets them back.
-        let ready = queue === source ? max(gauge.ready, length.ready) : length.ready
+        let ready = queue === source ? max(gauge.ready, length.ready + held) : length.ready
         // The messages of other publishers count with the average size.
         let grown = Double(gauge.bytes) * Double(ready) / Double(max(1, gauge.ready))
         gauge.bytes = length.bytes ?? (ready == 0 ? 0 : max(gauge.bytes, Int(min(grown, 0x1p62))))

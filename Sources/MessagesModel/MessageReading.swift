@@ -1,6 +1,6 @@
 public import ManagementModel
 
-/// Shows messages without taking them from their consumers: copies of those that pass an exchange, or a stream's.
+/// Shows messages without removing any: copies of those that pass an exchange, a stream's, or the first ones of a queue.
 public protocol MessageReading: Sendable {
     /// Begins to read, and returns when messages can arrive. A tail asks `endpoint` for the exchange's bindings.
     /// - Throws: If the reading could not begin; nothing of it is left on the broker then.
@@ -14,11 +14,21 @@ public protocol MessageSource: Sendable {
     /// - Throws: Why the reading has ended, once no message is left to take.
     func dequeue(atMost count: Int) throws(EndpointError) -> [ReadMessage]
 
-    /// The state of a tail; nil for a stream.
+    /// The state of a tail; nil for any other reading.
     var tail: TailStatus? { get }
 
-    /// Ends the reading. A tail's queue and bindings are gone afterwards.
+    /// What is held of a queue; nil for a tail and a stream. A source that holds messages is the ``MessageMoving`` for them.
+    var hold: HoldStatus? { get }
+
+    /// Ends the reading. Afterwards a tail's queue and bindings are gone, and held messages are back in their queue.
     func close() async
+}
+
+extension MessageSource {
+    /// By default a source is no tail.
+    public var tail: TailStatus? { nil }
+    /// By default a source holds nothing.
+    public var hold: HoldStatus? { nil }
 }
 
 /// Which messages to read.
@@ -27,12 +37,14 @@ public enum ReadOrder: Hashable, Sendable {
     case tail(TailOrder)
     /// The messages of a stream, in their order.
     case stream(QueueID, from: StreamStart)
+    /// The first messages of a queue, up to this count. They are held until the reading ends.
+    case queue(QueueID, count: Int)
 
-    /// The exchange or the stream.
+    /// The exchange, the stream or the queue.
     public var target: ObjectID {
         switch self {
         case .tail(let order): order.exchange
-        case .stream(let id, _): id
+        case .stream(let id, _), .queue(let id, _): id
         }
     }
 }
@@ -99,50 +111,20 @@ public struct TailStatus: Hashable, Sendable {
     public init(plan: TailPlan) { self.plan = plan }
 }
 
-/// A message that was read over AMQP, to be shown.
-public struct ReadMessage: Hashable, Sendable {
-    /// A property or a header.
-    public struct Field: Hashable, Sendable {
-        /// Its name. A value inside a table or a list has its path: `x-death[0].reason`.
-        public var name: String
-        /// Its value as text. It may contain control characters.
-        public var value: String
+/// What the reader of a queue holds. Those messages are unacknowledged, so no consumer gets them.
+public struct HoldStatus: Hashable, Sendable {
+    /// Most messages that are held at once, by a reader or by a move.
+    public static let maxMessages = 10_000
+    /// Reading stops once the held bodies have this many bytes.
+    public static let maxBytes = 64 << 20
 
-        /// A field.
-        public init(_ name: String, _ value: String) { (self.name, self.value) = (name, value) }
-    }
+    /// Messages that are held now.
+    public var held = 0
+    /// Messages that were ready in the queue when it was last asked.
+    public var waiting = 0
+    /// Whether more are being read.
+    public var isReading = true
 
-    /// The exchange that it was published to.
-    public var exchange: String
-    /// The routing key that it was published with.
-    public var routingKey: String
-    /// Its place in the stream that it was read from; nil in a tail.
-    public var offset: Int?
-    /// When it arrived here, milliseconds since 1970.
-    public var receivedAt: Int
-    /// The properties that are set, in the order of AMQP.
-    public var properties: [Field] = []
-    /// The headers, in the order in which they were sent.
-    public var headers: [Field] = []
-    /// The first ``keptBytes`` of the body.
-    public var body: [UInt8]
-    /// The size of the whole body, bytes.
-    public var size: Int
-
-    /// Most bytes that are kept of a body.
-    public static let keptBytes = 65_536
-
-    /// A message with a whole body, and without properties.
-    public init(exchange: String, routingKey: String, body: [UInt8], receivedAt: Int) {
-        self.exchange = exchange
-        self.routingKey = routingKey
-        self.body = body
-        self.receivedAt = receivedAt
-        size = body.count
-    }
-
-    /// About how much memory it takes, bytes.
-    public var weight: Int {
-        (properties + headers).reduce(body.count + 256) { $0 + 32 + $1.name.utf8.count + $1.value.utf8.count }
-    }
+    /// The status before the first message.
+    public init() {}
 }

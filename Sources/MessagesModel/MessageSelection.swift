@@ -1,37 +1,20 @@
-/// Selects the messages for which every condition holds.
+import AMQP
+
+/// Selects the messages for which every condition holds: the filter of the browser, of a move and of the command line.
 ///
 /// ```text
-/// reason=expired age>2h x-tenant=7 timeout     dead-lettered because they expired, older than two hours, with this
-///                                              header and this text in their body
+/// reason=expired age>2h error="card declined" timeout !key=heartbeat
 /// ```
 public struct MessageSelection: Hashable, Sendable {
-    /// A condition that a message meets or not.
-    public enum Condition: Hashable, Sendable {
-        /// A header has this value, as text.
-        case header(String, String)
-        /// It was last dead-lettered for this reason: `rejected`, `expired`, `maxlen` or `delivery_limit`.
-        case reason(String)
-        /// It is older than this many seconds, by its timestamp, or since it was dead-lettered.
-        case olderThan(Int)
-        /// It is younger than this many seconds, by the same times.
-        case youngerThan(Int)
-        /// Its body has this text in it.
-        case text(String)
-        /// It is this message: published to this exchange with this key, with this body.
-        case exactly(exchange: String, routingKey: String, body: [UInt8])
+    private enum Condition: Hashable, Sendable {
+        /// ``ReadMessage/value(named:)`` is this text.
+        case value(String, String)
+        /// Seconds, by ``ReadMessage/since``. A message without a time meets neither.
+        case olderThan(Int), youngerThan(Int)
+        /// Its key, a header that is a text, or its body contains these bytes, whatever the case of ASCII letters.
+        case text([UInt8])
+        indirect case not(Condition)
     }
-
-    /// All must hold.
-    public var conditions: [Condition]
-
-    /// Whether every message is selected.
-    public var isEmpty: Bool { conditions.isEmpty }
-
-    /// A selection; without conditions it takes every message.
-    public init(_ conditions: [Condition] = []) { self.conditions = conditions }
-
-    /// The reasons for which brokers dead-letter messages (RabbitMQ, "Dead Letter Exchanges").
-    public static let reasons = ["rejected", "expired", "maxlen", "delivery_limit"]
 
     /// Why a text is not a valid selection.
     public struct Problem: Error, Hashable, Sendable {
@@ -39,36 +22,94 @@ public struct MessageSelection: Hashable, Sendable {
         public let text: String
     }
 
-    /// Reads conditions separated by spaces.
+    /// The reasons for which brokers dead-letter messages (RabbitMQ, "Dead Letter Exchanges").
+    public static let reasons = ["rejected", "expired", "maxlen", "delivery_limit"]
+
+    /// The conditions in brief, for a form and for the command line.
+    public static let hint =
+        "Words that must all hold: reason=expired, origin=QUEUE, key=order.eu, age>2h, a header or property such as "
+        + "error=\"card declined\", or any text. !word excludes."
+
+    /// The selection as it was written.
+    public private(set) var text = ""
+    private var conditions: [Condition] = []
+
+    /// Whether every message is selected.
+    public var isEmpty: Bool { conditions.isEmpty }
+
+    /// Selects every message.
+    public init() {}
+
+    /// Reads conditions that are separated by spaces. Double quotes keep spaces in a condition.
     /// - Throws: The problem of the first invalid one.
     public init(parsing text: String) throws(Problem) {
-        conditions = []
-        for word in text.split(separator: " ") {
-            let sides = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-            if word.hasPrefix("age>") {
-                conditions.append(.olderThan(try Self.seconds(word.dropFirst(4))))
-            } else if word.hasPrefix("age<") {
-                conditions.append(.youngerThan(try Self.seconds(word.dropFirst(4))))
-            } else if sides.count == 1 {
-                conditions.append(.text(String(word)))
-            } else if sides[0].isEmpty {
-                throw Problem(text: "'\(word)' names no header before the =")
-            } else if sides[0] == "reason" {
-                guard Self.reasons.contains(String(sides[1])) else {
-                    throw Problem(text: "a reason is one of \(Self.reasons.joined(separator: ", "))")
-                }
-                conditions.append(.reason(String(sides[1])))
-            } else {
-                conditions.append(.header(String(sides[0]), String(sides[1])))
-            }
+        var (words, isQuoted) = ([""], false)
+        for character in text {
+            if character == "\"" { isQuoted.toggle() }
+            if character == " ", !isQuoted { words.append("") } else { words[words.count - 1].append(character) }
         }
+        if isQuoted { throw Problem(text: "a quote is not closed") }
+        words.removeAll(where: \.isEmpty)
+        self.text = words.joined(separator: " ")
+        for word in words { conditions.append(try Self.condition(word[...])) }
+    }
+
+    private static func condition(_ word: Substring) throws(Problem) -> Condition {
+        func unquoted(_ text: Substring) -> String {
+            String(text.count > 1 && text.first == "\"" && text.last == "\"" ? text.dropFirst().dropLast() : text)
+        }
+        if word.count > 1, word.first == "!", word.dropFirst().first != "!" {
+            return .not(try condition(word.dropFirst()))
+        }
+        if word.hasPrefix("age>") { return .olderThan(try seconds(word.dropFirst(4))) }
+        if word.hasPrefix("age<") { return .youngerThan(try seconds(word.dropFirst(4))) }
+        guard word.first != "\"", let sign = word.firstIndex(of: "=") else {
+            return .text(unquoted(word).utf8.map(lowercased))
+        }
+        let (name, value) = (String(word[..<sign]), unquoted(word[sign...].dropFirst()))
+        if name.isEmpty { throw Problem(text: "'\(word)' names no header before the =") }
+        if name == "reason", !reasons.contains(value) {
+            throw Problem(text: "a reason is one of \(reasons.joined(separator: ", "))")
+        }
+        return .value(name, value)
     }
 
     private static func seconds(_ text: Substring) throws(Problem) -> Int {
         let units: [Character: Int] = ["s": 1, "m": 60, "h": 3600, "d": 86_400]
-        guard let unit = text.last.flatMap({ units[$0] }), let number = Int(text.dropLast()), number >= 0,
-            case (let seconds, false) = number.multipliedReportingOverflow(by: unit)
-        else { throw Problem(text: "an age is a number with s, m, h or d, such as age>2h") }
-        return seconds
+        guard let unit = text.last.flatMap({ units[$0] }), let number = UInt32(text.dropLast()) else {
+            throw Problem(text: "an age is a number with s, m, h or d, such as age>2h")
+        }
+        return Int(number) * unit
+    }
+
+    /// Whether all conditions hold. An age counts up to the time at which the message was read.
+    public func matches(_ message: ReadMessage) -> Bool { conditions.allSatisfy { Self.holds($0, message) } }
+
+    private static func holds(_ condition: Condition, _ message: ReadMessage) -> Bool {
+        var age: Int? { message.since.map { message.receivedAt / 1_000 - $0 } }
+        switch condition {
+        case .not(let condition): return !holds(condition, message)
+        case .value(let name, let value): return message.value(named: name) == value
+        case .olderThan(let seconds): return age.map { $0 > seconds } == true
+        case .youngerThan(let seconds): return age.map { $0 < seconds } == true
+        case .text(let text):
+            return contains(text, in: UnpackedBody(message)?.bytes ?? message.body)
+                || contains(text, in: Array(message.routingKey.utf8))
+                || (message.properties.headers?.pairs ?? []).contains { pair in
+                    if case .bytes(let bytes) = pair.value { contains(text, in: bytes) } else { false }
+                }
+        }
+    }
+
+    private static func lowercased(_ byte: UInt8) -> UInt8 { byte &- 65 < 26 ? byte + 32 : byte }
+
+    /// Searches bytes, because a body need not be text.
+    private static func contains(_ wanted: [UInt8], in bytes: [UInt8]) -> Bool {
+        var (start, matched) = (0, 0)
+        while matched < wanted.count, start + wanted.count <= bytes.count {
+            (start, matched) =
+                lowercased(bytes[start + matched]) == wanted[matched] ? (start, matched + 1) : (start + 1, 0)
+        }
+        return matched == wanted.count
     }
 }

@@ -23,17 +23,31 @@ public struct MovePlan: Sendable {
     }
 
     /// Whether the broker may delete the source with its messages when its last consumer leaves.
-    public let isSourceAutoDelete: Bool
+    public private(set) var isSourceAutoDelete = false
     /// The limits of the queues that the messages may reach, by the names of the queues.
     public private(set) var limits: [ExactName: Limit] = [:]
     private var exchanges: [ExactName: Exchange] = [:]
 
-    /// Reads the source and the target of an order.
+    /// Reads the source and the target of an order. `other` is the target's broker and vhost, if these are not the source's.
     ///
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the move would do harm, or if the endpoint cannot tell.
-    public static func read(_ order: MoveOrder, at endpoint: any Inspecting) async throws(EndpointError) -> MovePlan {
+    public static func read(
+        _ order: MoveOrder, at endpoint: any Inspecting, to other: (endpoint: any Inspecting, vhost: String)? = nil
+    ) async throws(EndpointError) -> MovePlan {
         do throws(EndpointError) {
-            return try await MovePlan(order, at: endpoint)
+            var plan = MovePlan()
+            if order.source == .queue {
+                if let problem = order.from.name.amqpProblem { throw .notBegun("the move", reason: problem) }
+                let source = try await endpoint.listedQueue(order.from, withStatistics: false)
+                if source.type == "stream" { throw .notBegun("the move", reason: "\(source.name) is a stream") }
+                plan.isSourceAutoDelete = source.autoDelete != false
+            }
+            if order.publishes {
+                try await plan.readTarget(
+                    of: order, in: other?.vhost ?? order.from.vhost, at: other?.endpoint ?? endpoint,
+                    source: other == nil && !order.isRestore ? order.from : nil)
+            }
+            return plan
         } catch .notBegun(_, let reason) {
             throw .notBegun("the move", reason: reason)
         } catch {
@@ -41,10 +55,10 @@ public struct MovePlan: Sendable {
         }
     }
 
-    private init(_ order: MoveOrder, at endpoint: any Inspecting) async throws(EndpointError) {
-        let vhost = order.from.vhost
-        if let problem = order.from.name.amqpProblem { throw .notBegun("the move", reason: problem) }
-        isSourceAutoDelete = try await endpoint.listedQueue(order.from, withStatistics: false).autoDelete != false
+    /// `source` is the queue that the messages come from, if it is on this broker.
+    private mutating func readTarget(
+        of order: MoveOrder, in vhost: String, at endpoint: any Inspecting, source: QueueID?
+    ) async throws(EndpointError) {
         let broker = try await endpoint.capabilities()
         var queues: [QueueInfo]
         switch order.target {
@@ -59,7 +73,8 @@ public struct MovePlan: Sendable {
             queues = try await endpoint.everyQueue(vhost: vhost)
             if !name.isEmpty { try await readExchanges(of: vhost, at: endpoint, broker) }
             if let reached = reach(from: name, key: nil) { queues.removeAll { !reached.contains($0.name.exact) } }
-        case .origin: queues = try await endpoint.everyQueue(vhost: vhost).filter { $0.id != order.from }
+        case .origin: queues = try await endpoint.everyQueue(vhost: vhost).filter { $0.id != source }
+        case .file, .nowhere: return
         }
         // The queue of a tail is meant to drop its copies. A stream has a retention, which is no limit.
         queues.removeAll { $0.vhost !== vhost || $0.type == "stream" || $0.name.hasPrefix(TailOrder.queuePrefix) }
@@ -70,7 +85,7 @@ public struct MovePlan: Sendable {
         for queue in queues {
             var limit = Limit(queue, index.strictestDefinition(of: queue), on: broker.product)
             // A message that comes back to its own queue takes the place of its original.
-            if queue.id == order.from, !order.keeps {
+            if queue.id == source, !order.keeps {
                 limit.maxLength = nil
                 if order.body == nil { limit.maxBytes = nil }
             }

@@ -67,7 +67,7 @@ struct DefinitionsCommand: ParsableCommand {
 
         func run() async throws {
             try await remote.adding(source.addresses).withEndpoint { endpoint, target in
-                if yes { try checkAllowed(target) }
+                if yes { try target.checkAllowed(unlock: unlock.map { [$0] } ?? []) }
                 let request = try await source.request()
                 var comparison = try await request.compare(with: endpoint)
                 Main.standardOutput(comparison.lines.joined(separator: "\n"))
@@ -84,16 +84,6 @@ struct DefinitionsCommand: ParsableCommand {
                 }
                 let missing = comparison.sentCount + comparison.blockedCount
                 if missing > 0 { throw Failure("definitions of the source that the broker lacks: \(missing)", .no) }
-            }
-        }
-
-        private func checkAllowed(_ target: RemoteTarget) throws {
-            if let context = target.context, context.isReadOnly {
-                throw Failure("the context \(context.name) is read-only", .notPermitted)
-            }
-            let lock = target.lock
-            if lock.isClosed(at: .zero), unlock != lock.name {
-                throw Failure("\(lock.name) is locked; add --unlock \(lock.name)", .notPermitted)
             }
         }
 

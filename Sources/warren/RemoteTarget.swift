@@ -126,7 +126,6 @@ struct RemoteTarget {
         settings.isReadOnly = settings.isReadOnly || context?.isReadOnly == true
         settings.queues.vhost = context?.vhost
         settings.amqpAddress = amqp.describe
-        let origin: MessageMover.Origin = amqp.named.isEmpty ? .listeners : .user
         let mover = MessageMover(fallback: ShovelMover(endpoints: endpoints), origin: origin, addresses: amqp.find)
         let proven: ProvenAddresses = { vhost throws(EndpointError) in try await prove(mover, in: vhost) }
         let probe = ConfirmProbe { vhost throws(EndpointError) in
@@ -141,6 +140,16 @@ struct RemoteTarget {
             drills: BrokerDrills(management: endpoints, vhost: context?.vhost, addresses: proven))
         broker.tunnel = tunnel
         return broker
+    }
+
+    var origin: MessageMover.Origin { amqp.named.isEmpty ? .listeners : .user }
+
+    /// Throws unless a command may change the broker. `unlock` is the name that the user has given.
+    func checkAllowed(unlock: some Sequence<String>) throws(Failure) {
+        if let context, context.isReadOnly { throw Failure("the context \(context.name) is read-only", .notPermitted) }
+        if lock.isClosed(at: .zero), !unlock.contains(lock.name) {
+            throw Failure("\(lock.name) is locked; add --unlock \(lock.name)", .notPermitted)
+        }
     }
 
     /// The addresses of a mover, once they are shown to reach this broker.

@@ -16,7 +16,7 @@ struct WarrenCommand: AsyncParsableCommand {
         version: "warren \(BrokerOptions.version)",
         subcommands: [
             ConsoleCommand.self, DemoCommand.self, ServeCommand.self, SnapshotCommand.self, RecordCommand.self,
-            ReplayCommand.self, DefinitionsCommand.self,
+            ReplayCommand.self, DefinitionsCommand.self, MessagesCommand.self,
             AuditCommand.self, DrillCommand.self, PerfCommand.self,
         ], defaultSubcommand: ConsoleCommand.self)
 

@@ -94,10 +94,12 @@ struct EveryActionTests {
 
         try terminal.press("m")
         try await terminal.wait(forText: "marked redelivered")
-        try await terminal.confirm("Get")
-        try await terminal.wait(forText: "1 of 1: from desk, key a.b")
+        try await terminal.confirm("Read")
+        try await terminal.wait(forText: "holds 2 ─")
+        try terminal.press("Enter")
+        try await terminal.wait(forText: "published to desk with key a.b")
         try await terminal.wait(forText: "by a client")
-        try terminal.press("Escape")
+        try terminal.press("S")
         try await Clients.wait(for: "inbox", ready: 2, at: uri)
     }
 

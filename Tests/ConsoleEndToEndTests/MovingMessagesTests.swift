@@ -95,7 +95,7 @@ struct SelectedMoveTests {
         let tally = try await mover.move(
             MoveOrder(
                 from: QueueID(vhost: "/", name: "here"), to: .queue("there"), count: wanted,
-                selection: MessageSelection([.text("19")])), at: endpoint
+                selection: try MessageSelection(parsing: "19")), at: endpoint
         ) { _ in }
         #expect(tally.moved == wanted)
         #expect(tally.problem == nil)

@@ -91,7 +91,8 @@ struct TailTests {
             ($0.feed?.log.received ?? 0) + ($0.feed?.tail?.skipped ?? 0) == 1_000
         }
         let rows = try #require(headless.state.feed).log.rows.map(\.message)
-        #expect(rows.count < 500 && rows.allSatisfy { $0.routingKey == "order.eu" } && rows.last?.text == "999")
+        #expect(
+            rows.count < 500 && rows.allSatisfy { $0.routingKey == "order.eu" } && rows.last?.body == Array("999".utf8))
         #expect(rows[0].size == 1 << 20 && rows[0].body.count == ReadMessage.keptBytes)
         #expect(zip(rows, rows.dropFirst(50)).allSatisfy { $1.receivedAt - $0.receivedAt >= 999 })
         #expect(try await [publisher.ready("real"), publisher.ready("dead")] == [1_001, 0])
@@ -116,6 +117,8 @@ struct TailTests {
         try await headless.answer { _ in .enter }
         try await headless.press(.pageDown, until: "the last offset") { $0.feed?.offsets?.latest == 1_199 }
         let rows = try #require(headless.state.feed).log.rows.map(\.message)
-        #expect(rows.map(\.offset) == Array(17..<1_200) && rows.allSatisfy { $0.text == $0.offset.map { "\($0)" } })
+        #expect(
+            rows.map(\.offset) == Array(17..<1_200)
+                && rows.allSatisfy { ShownBody($0).text == $0.offset.map { "\($0)" } })
     }
 }

@@ -60,19 +60,23 @@ struct ActionCheck {
         case .allVhosts:
             state.pageRequest.vhost = "/"
             #expect(press().contains { if case .monitor(.list(let page)) = $0 { page.vhost == nil } else { false } })
-        case .declareQueue, .declareExchange, .bind, .publish, .getMessages, .move, .setPolicy, .editPolicy: checkForm()
+        case .declareQueue, .declareExchange, .bind, .publish, .browse, .move, .setPolicy, .editPolicy: checkForm()
         case .purgeQueue, .deleteQueue, .deleteExchange, .closeConnection, .clearPolicy: checkConfirmation()
         case _ where Self.administration[action] != nil: try checkAdministration()
         case .tail, .readStream, .filterMessages, .bodyFormat, .previousMessage, .nextMessage, .changeReading,
             .readAgain:
             try checkReading()
+        case .switchToGroups, .groupBy, .markMessage, .markMessages, .moveMessages, .dropMessages, .saveMessages,
+            .editMessage,
+            .copyBody, .copies:
+            try checkBrowsing()
         case .fix, .showDrill, .runDrill, .runAllDrills, .runDrillHere: checkReliability()
         case .unbind:
             _ = press()
             #expect(state.status?.text.hasPrefix("unbind: choose a binding") == true)
         case .undo:
             _ = press()
-            #expect(state.status?.text == "undo: nothing to undo; only deleting one queue can be undone")
+            #expect(state.status?.text == "undo: nothing to undo; no queue was deleted, or purged with a copy")
         case .restartShovel, .restartLink, .enableFlag: checkPlugins()
         case .faster: #expect(press().isEmpty && state.status?.text == "faster: only in warren replay")
         case .savePast:
@@ -185,7 +189,7 @@ struct ActionCheck {
         }
         let words: [Action: String] = [
             .declareQueue: "Declare a queue", .declareExchange: "Declare an exchange", .bind: "Bind invoices",
-            .publish: "Publish to the default exchange", .getMessages: "Get messages of invoices",
+            .publish: "Publish to the default exchange", .browse: "Look at the messages of invoices",
             .move: "Move messages of invoices", .setPolicy: "Set a policy", .editPolicy: "Set policy mirrored",
         ]
         #expect(form.title == words[action])

@@ -91,5 +91,5 @@ func tallerScreenKeepsRows(rows: Int) {
     let small = ChromeLayout(Size(columns: 80, rows: 24)).panel.size
     let large = ChromeLayout(Size(columns: 120, rows: rows)).panel.size
     #expect(ListLayout(large, count: 100).rowCount >= ListLayout(small, count: 100).rowCount)
-    #expect(MessagesLayout(large).rows.count >= MessagesLayout(small).rows.count)
+    #expect(MessagesLayout(large, groups: 9).rows.count >= MessagesLayout(small, groups: 9).rows.count)
 }

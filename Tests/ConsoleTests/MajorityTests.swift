@@ -40,9 +40,9 @@ struct MajorityTests {
         for action in [Action.declareQueue, .deleteQueue, .bind, .setPolicy, .addUser, .deleteVhost] {
             #expect(state.refusal(ofAnyPlace: action) == "the cluster has no majority: 1 of 3 nodes serve, 2 must")
         }
-        for action in [Action.purgeQueue, .getMessages, .publish] { #expect(state.refusal(of: action) == nil) }
+        for action in [Action.purgeQueue, .browse, .publish] { #expect(state.refusal(of: action) == nil) }
         _ = state.press(["j"])
-        for action in [Action.purgeQueue, .getMessages, .publish] {
+        for action in [Action.purgeQueue, .browse, .publish] {
             #expect(state.refusal(of: action)?.contains("most of its members are down") == true)
         }
     }

@@ -28,8 +28,9 @@ struct MovingMessagesTests {
         _ = type("reason=expired age>2h", &state)
         let order = MoveOrder(
             from: Self.invoices, to: .queue("attic"), count: 120,
-            selection: MessageSelection([.reason("expired"), .olderThan(7200)]))
-        #expect(state.press([.enter, .enter]).first == .perform(.move(order)))
+            selection: try MessageSelection(parsing: "reason=expired age>2h"))
+        let reading = state.press([.enter, .enter])
+        #expect(state.answer(reading).first == .perform(.move(order)))
     }
 
     @Test("what a move gives back may count as delivered: the form says after how often a message is dropped")
@@ -42,8 +43,8 @@ struct MovingMessagesTests {
                 columns: 120, rows: 36, monitor: Fixture.monitor(queues: [queue], capabilities: broker))
             _ = state.press(["M"])
             guard let form = state.dialog as? Form, let warning = form.warning else { throw NoForm() }
-            #expect(warning.hasSuffix("may be reordered.") != isSaid)
-            #expect(warning.contains("after 20 deliveries a message is dropped") == isSaid)
+            let cause = isSaid ? "Each return counts" : "Only a lost connection counts"
+            #expect(warning.hasSuffix("\(cause) as a failed delivery: after 20 a message is dropped."))
         }
     }
 
@@ -56,11 +57,11 @@ struct MovingMessagesTests {
                 var state = try Fixture.console(monitor: Fixture.monitor(queues: [queue], capabilities: broker))
                 _ = state.press([key])
                 guard let form = state.dialog as? Form, let warning = form.warning else { throw NoForm() }
-                #expect(warning.contains("after 20 ") == isSaid)
+                #expect(warning.contains("Each return counts as a failed delivery: after 20 ") == isSaid)
             }
         }
         queue.arguments = ["x-delivery-limit": .integer(-1)]
-        #expect(RequeueEffect(queue, EndpointCapabilities(product: .rabbitMQ, version: "4.0.5")).limit == nil)
+        #expect(RequeueEffect(queue, EndpointCapabilities(product: .rabbitMQ, version: "4.0.5")).mayDrop == false)
     }
 
     @Test("what cannot be moved is said in the form, and nothing is sent")
@@ -116,44 +117,17 @@ struct MovingMessagesTests {
                         + "up to 40 may be duplicated; the broker closed the connection; stopped"))
     }
 
-    /// Shows a message that was read from the queue of invoices.
-    private func show(_ body: String, _ state: inout ConsoleState, mode: AckMode = .requeue) {
-        let message = FetchedMessage(
-            exchange: "", routingKey: "invoices", redelivered: false, payload: Array(body.utf8),
-            payloadBytes: body.utf8.count)
-        _ = state.update(
-            .performed(.getMessages(Self.invoices, count: 1, mode: mode), .success(.messages([message]))),
-            at: state.now)
-    }
-
-    @Test(
-        "a message that is looked at is edited and published again, also a long one",
-        arguments: ["total ", #"{"total":"# + String(repeating: "1", count: 3_000)])
-    func edit(body: String) throws {
-        var state = try Fixture.console(monitor: Fixture.objects())
-        show(body + "7", &state)
-        _ = state.press(["e", .backspace, "8"])
-        let order = MoveOrder(
-            from: Self.invoices, to: .queue("invoices"), count: 1,
-            selection: MessageSelection([
-                .exactly(exchange: "", routingKey: "invoices", body: Array((body + "7").utf8))
-            ]), body: Array((body + "8").utf8))
-        #expect(state.press([.enter, .enter]).first == .perform(.move(order)))
-    }
-
-    @Test("a message is not edited if the field would lose a part of its body, or if it has left its queue")
-    func editRefused() throws {
-        var state = try Fixture.console(monitor: Fixture.objects())
-        for body in ["two\nlines", "two\tcolumns"] {
-            show(body, &state)
-            _ = state.press(["e"])
-            #expect(state.status?.text.contains("only one line of text without tabs") == true)
-            _ = state.press([.escape])
-            state.status = nil
+    @Test("a move of no message is a warning with the reason")
+    func nothing() throws {
+        var (state, tally) = (try Fixture.console(monitor: Fixture.objects()), MoveTally())
+        let order = MoveOrder(from: Self.invoices, to: .origin)
+        for reason in ["the queue has no ready message", "7 stay: they name no origin, or that queue is gone"] {
+            _ = state.update(.performed(.move(order), .success(.moved(tally, by: order))), at: state.now)
+            #expect(
+                state.status?.outcome == .warning && state.status?.text.hasSuffix("0 messages moved; \(reason)") == true
+            )
+            tally.unroutable = 7
         }
-        show("gone", &state, mode: .remove)
-        _ = state.press(["e"])
-        #expect(state.status?.text == "edit: the message is no longer in the queue; publish a new one")
     }
 
     @Test("nothing is moved into a stream, which would drop headers, nor under a name that AMQP takes for another")
@@ -189,12 +163,12 @@ struct MovingMessagesTests {
         #expect(state.render().text.contains("over AMQP at mq.example:5672"))
     }
 
-    @Test("a queue that no URL can address can be moved from, but not purged, deleted or read")
+    @Test("a queue that no URL can address can be moved from, but not purged or deleted")
     func dotQueue() throws {
         let queue = Fixture.queue(".", "classic", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
         let broker = EndpointCapabilities(product: .rabbitMQ, version: "4.3.6")
         let state = try Fixture.console(monitor: Fixture.monitor(queues: [queue], capabilities: broker))
-        for action in [Action.purgeQueue, .deleteQueue, .getMessages] {
+        for action in [Action.purgeQueue, .deleteQueue] {
             #expect(state.refusal(of: action) == "no URL can address the name '.'")
         }
         #expect(state.refusal(of: .move) == nil)

@@ -229,25 +229,6 @@ func publishing() throws {
     #expect(state.lines[22] == " ✓ publish to invoices: routed to at least one queue")
 }
 
-@Test("getting messages warns that it changes them, then shows them without control characters")
-func getting() throws {
-    var state = try Fixture.console(monitor: Fixture.objects())
-    _ = state.press(["m"])
-    #expect(state.lines.contains { $0.contains("marked redelivered") })
-    let mutation = Mutation.getMessages(QueueID(vhost: "/", name: "invoices"), count: 1, mode: .requeue)
-    #expect(performed(state.press([.enter, .enter])) == mutation)
-    let message = FetchedMessage(
-        exchange: "", routingKey: "invoices", redelivered: true, payload: Array("one\u{1B}[31m\ntwo".utf8),
-        payloadBytes: 100_000, properties: ["content_type": "text/plain"], messagesLeft: 4)
-    _ = state.update(.performed(mutation, .success(.messages([message]))), at: state.now)
-    let text = state.render().text
-    #expect(text.contains("1 of 1: from the default exchange, key invoices, redelivered"))
-    #expect(text.contains("content_type text/plain") && text.contains("two"))
-    #expect(text.contains("100,000 bytes in all") && !text.contains("\u{1B}"))
-    _ = state.press([.escape])
-    #expect(state.dialog == nil)
-}
-
 @Test("closing a connection from its channel asks with what is lost")
 func closing() throws {
     var state = try open(.channels)

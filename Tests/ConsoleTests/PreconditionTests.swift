@@ -55,13 +55,13 @@ private let impossible = [
     Impossible("move out of a stream", .move, "messages cannot be taken out of a stream", stream),
     Impossible("purge an exclusive queue", .purgeQueue, "exclusive to the connection", exclusive),
     Impossible("delete an exclusive queue", .deleteQueue, "exclusive to the connection", exclusive),
-    Impossible("get from an exclusive queue", .getMessages, "exclusive to the connection", exclusive),
+    Impossible("get from an exclusive queue", .browse, "exclusive to the connection", exclusive),
     Impossible("bind an exclusive queue", .bind, "exclusive to the connection", exclusive),
     Impossible("purge a queue in a minority", .purgeQueue, "most of its members are down", minority),
-    Impossible("get where the node is down", .getMessages, "its node rabbit@mq-1 is down") { monitor in
+    Impossible("get where the node is down", .browse, "its node rabbit@mq-1 is down") { monitor in
         monitor.nodes.value?[0].running = false
     },
-    Impossible("take back what was not deleted", .undo, "nothing to undo; only deleting one queue can be undone"),
+    Impossible("take back what was not deleted", .undo, "nothing to undo; no queue was deleted, or purged with a copy"),
     Impossible(
         "add a member on 3.12", .addReplica, "the console needs 3.13 or later", after: ["2", .enter],
         broker(.rabbitMQ, "3.12.1")

@@ -1,3 +1,4 @@
+import AMQP
 import Foundation
 import ManagementModel
 import MessagesModel
@@ -18,8 +19,8 @@ enum ReadingFixture {
             exchange: "orders", routingKey: number.isMultiple(of: 2) ? "order.eu" : "order.us",
             body: Array((body ?? #"{"id":\#(number),"total":19.90,"items":[]}"#).utf8),
             receivedAt: 1_798_260_000_000 + number * 250)
-        message.properties = [.init("content_type", "application/json")]
-        message.headers = [.init("x-tenant", "\(number % 3)")]
+        message.properties = BasicProperties(
+            contentType: "application/json", headers: ["x-tenant": .int32(Int32(number % 3))])
         message.offset = offset
         return message
     }
@@ -30,6 +31,36 @@ enum ReadingFixture {
         _ = state.press(":tail orders".map(Key.character) + [.enter, .enter, .enter])
         state.status = nil
         try state.arrive((0..<count).map { message($0) })
+        return state
+    }
+
+    /// Of each six, three were rejected, two have expired, and one went over a limit.
+    static func deadLetter(_ number: Int) -> ReadMessage {
+        var message = message(number)
+        let (reason, queue) = [("rejected", "orders.eu"), ("expired", "mail"), ("maxlen", "audit")][
+            [0, 1, 0, 1, 0, 2][number % 6]]
+        let death: FieldTable = [
+            "count": .int64(reason == "rejected" ? 3 : 1), "exchange": .string("orders"), "queue": .string(queue),
+            "reason": .string(reason),
+            "routing-keys": .array([.string(message.routingKey)]), "time": .timestamp(UInt64(1_798_259_400 + number)),
+        ]
+        message.properties.headers?["error"] = reason == "rejected" ? .string("card declined") : nil
+        message.properties.headers?["x-death"] = .array([.table(death)])
+        (message.exchange, message.tag) = ("dlx", UInt64(number + 1))
+        return message
+    }
+
+    /// The browser on the queue `invoices`, which holds some dead letters.
+    static func browser(_ count: Int = 12, size: Size = Size(columns: 80, rows: 24)) throws -> ConsoleState {
+        var monitor = try monitor()
+        monitor.wallClock = 1_798_259_940
+        var state = try Fixture.console(columns: size.columns, rows: size.rows, monitor: monitor)
+        let reading = state.press(["m", .enter, .enter])
+        _ = state.answer(reading)
+        try state.arrive((0..<count).map(deadLetter))
+        var hold = HoldStatus()
+        (hold.held, hold.isReading) = (count, false)
+        _ = state.update(.read(.holds(try #require(state.feed).ticket, hold)), at: state.now)
         return state
     }
 
@@ -64,7 +95,9 @@ enum ReadingFixture {
         _ = list.press(["k"]) + message.press([.enter])
         var stream = try Fixture.console(columns: size.columns, rows: size.rows, monitor: monitor(), panel: .streams)
         _ = stream.press([.enter]) + stream.update(.read(.firstOffset(events, .success(100))), at: stream.now)
-        return [("tail", list), ("tailed message", message), ("stream", stream)]
+        var browser = try browser(size: size)
+        _ = browser.press([.tab])
+        return [("browser", browser), ("tail", list), ("tailed message", message), ("stream", stream)]
     }
 }
 
@@ -81,6 +114,33 @@ extension ConsoleState {
 }
 
 extension ActionCheck {
+    mutating func checkBrowsing() throws {
+        state = try ReadingFixture.browser()
+        state.settings.actionLog = ActionLog(file: URL(filePath: "/state/actions.jsonl"))
+        let effects = press(after: action == .copies ? ["2"] : [])
+        let body = ReadingFixture.message(0).body
+        switch action {
+        case .switchToGroups: #expect(state.feed?.chosen.count == 6)
+        case .groupBy:
+            #expect(
+                (state.dialog as? ChoiceMenu)?.choices.map(\.text) == [
+                    "cause", "reason", "origin", "key", "exchange", "error", "x-tenant",
+                ])
+        case .markMessage, .markMessages: #expect(state.shows(action == .markMessage ? " 1 marked " : " 12 marked "))
+        case .moveMessages, .saveMessages: #expect(state.form?.verb == (action == .moveMessages ? "Start" : "Save"))
+        case .dropMessages: #expect(state.shows("Drop from queue?"))
+        case .editMessage: #expect(effects == [.edit(body, isJSON: true)])
+        case .copyBody: #expect(effects == [.copy(String(decoding: body, as: UTF8.self))])
+        default:
+            #expect(
+                effects == [
+                    .request(
+                        AnyRequest(
+                            base: ListCopies(folder: "/state/copies/http-mq.example-15672", notes: "/state/restores")))
+                ])
+        }
+    }
+
     mutating func checkReading() throws {
         state = try ReadingFixture.tail()
         switch action {

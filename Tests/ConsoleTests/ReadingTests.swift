@@ -1,3 +1,4 @@
+import AMQP
 import ManagementModel
 import MessagesModel
 import Terminal
@@ -79,12 +80,12 @@ struct ReadingTests {
         var state = try Fixture.console(monitor: Given.monitor())
         _ = state.press(command("read events") + [.enter, .enter])
         let ticket = try #require(state.feed).ticket
-        #expect(try state.arrive((0..<510).map { Given.message($0, offset: 100 + $0) }).isEmpty)
+        #expect(try state.arrive((0..<505).map { Given.message($0, offset: 100 + $0) }).isEmpty)
         #expect(state.press([.pageDown]) == [.read(.more(ticket))])
         _ = state.update(.read(.ended(ticket, reason: "gone")), at: state.now)
         #expect(
-            state.press(["r"]).contains(.read(.begin(try #require(state.feed).ticket, Given.events, .offset(610)))))
-        #expect(state.feed?.log.kept == 510)
+            state.press(["r"]).contains(.read(.begin(try #require(state.feed).ticket, Given.events, .offset(605)))))
+        #expect(state.feed?.log.kept == 505)
     }
 
     @Test(
@@ -130,7 +131,7 @@ struct ReadingTests {
     @Test("a binary body opens as hex, and no control character reaches the screen at any size")
     func hostile() throws {
         var message = Given.message(0, body: "\u{1B}[2J\u{7}\u{0}a")
-        (message.routingKey, message.headers) = ("\u{1B}]0;x\u{7}", [.init("\u{1B}c", "\r\n\u{9B}")])
+        (message.routingKey, message.properties.headers) = ("\u{1B}]0;x\u{7}", ["\u{1B}c": .string("\r\n\u{9B}")])
         for size in [Size(columns: 40, rows: 10), Size(columns: 80, rows: 24), Size(columns: 160, rows: 48)] {
             var state = try Given.tail(0, size: size)
             try state.arrive([message])

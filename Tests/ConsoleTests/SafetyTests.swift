@@ -41,31 +41,6 @@ func unseenIsUnchanged() throws {
     #expect(!effects.contains { if case .perform = $0 { true } else { false } })
 }
 
-/// The answer to a request that took a message out of its queue: the console has the only copy.
-private let taken: ConsoleEvent = {
-    let message = FetchedMessage(
-        exchange: "", routingKey: "k", redelivered: false, payload: Array("gone from the queue".utf8), payloadBytes: 19)
-    let request = Mutation.getMessages(QueueID(vhost: "/", name: "invoices"), count: 1, mode: .remove)
-    return .performed(request, .success(.messages([message])))
-}()
-
-@Test(
-    "messages that come while another dialog is open are shown after it, and after the one that follows",
-    arguments: [
-        (["?"], [.escape]), (["a"], [.enter, .escape]), (["/"], [.enter]),
-        ([":", "h", "e", "l", "p"], [.enter, .escape]),
-    ] as [([Key], [Key])])
-func unseenMessages(opening: [Key], closing: [Key]) throws {
-    var state = try Fixture.console(monitor: Fixture.objects())
-    _ = state.press(opening)
-    _ = state.update(taken, at: state.now)
-    for key in closing {
-        #expect(state.dialog != nil && !state.render().text.contains("gone from the queue"))
-        _ = state.press([key])
-    }
-    #expect(state.render().text.contains("gone from the queue"))
-}
-
 @Test("an action of the menu and a command are about the row that was seen, even if another comes first meanwhile")
 func rowsMoveAfterwards() throws {
     let seen = QueueID(vhost: "/", name: "invoices")
@@ -86,20 +61,6 @@ func rowsMoveAfterwards() throws {
         let effects = state.press([.enter])
         #expect(effects.contains { if case .reread(_, .purgeQueue(seen)) = $0 { true } else { false } })
     }
-}
-
-@Test("a message is shown as it was sent, blanks, long lines and cut characters included")
-func messageBody() {
-    func lines(_ payload: [UInt8], bytes: Int? = nil) -> [String] {
-        let message = FetchedMessage(
-            exchange: "x", routingKey: "k", redelivered: false, payload: payload, payloadBytes: bytes ?? payload.count)
-        return MessagesView(QueueID(vhost: "/", name: "q"), [message]).lines(width: 10).dropFirst().map(\.text)
-    }
-    #expect(lines(Array("{\n    \"a\": 1\n\n}".utf8)) == ["{", "    \"a\": 1", "", "}"])
-    #expect(lines(Array("abcdefghijklmno".utf8)) == ["abcdefghij", "klmno"])
-    #expect(lines(Array("ab€".utf8.dropLast()), bytes: 5).first == "ab")
-    #expect(lines([0xFF, 0x00, 0x10]) == ["ff 00 10"])
-    #expect(lines(Array(repeating: UInt8(ascii: "\n"), count: 5000)).last == "… the rest is not shown")
 }
 
 @Test("the overview looks at all queues, whatever the list of queues is filtered by")
@@ -155,12 +116,13 @@ func bulkEnds() throws {
     #expect(sent(state.update(.performed(first, .success(.removed(7))), at: state.now)).isEmpty)
 }
 
-@Test("the result of another change is no result of the bulk that runs: messages that were taken are shown")
+@Test("the result of another change is no result of the bulk that runs")
 func bulkTakesItsOwn() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
     let first = try beginBulk(&state)
-    #expect(sent(state.update(taken, at: state.now)).isEmpty)
-    #expect(state.render().text.contains("gone from the queue"))
+    let other = Mutation.purgeQueue(QueueID(vhost: "/", name: "other"))
+    #expect(sent(state.update(.performed(other, .success(.removed(2))), at: state.now)).isEmpty)
+    #expect(state.status?.text == "purge other: 2 messages deleted")
     #expect(sent(state.update(.performed(first, .success(.removed(7))), at: state.now)).count == 1)
     #expect(state.status?.text == "purge: 1 of 3, 7 messages deleted; esc stops it")
 }
@@ -244,7 +206,7 @@ func bulkTyped() throws {
 func undo() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
     _ = state.press(["u"])
-    #expect(state.lines[22].contains("nothing to undo; only deleting one queue can be undone"))
+    #expect(state.lines[22].contains("nothing to undo; no queue was deleted, or purged with a copy"))
     guard case .reread(let ticket, _)? = state.press([.control("d")]).first else { return }
     var queue = Fixture.queue("invoices", "quorum", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
     queue.arguments = ["x-max-length": 50_000]
@@ -317,7 +279,7 @@ func undoAgain() throws {
         _ = state.update(.performed(declare, result), at: state.now)
     }
     _ = state.press(["u"])
-    #expect(state.status?.text.contains("nothing to undo; only deleting one queue can be undone") == true)
+    #expect(state.status?.text.contains("nothing to undo; no queue was deleted, or purged with a copy") == true)
 }
 
 @Test("the action menu names what can be done to the selection and nothing else, with its key, and does it")

@@ -27,7 +27,7 @@ struct SurroundingsTests {
             (try console(.messages), ["Exchanges to tail 3", "orders topic", "All unacked 212"]),
             (
                 try ReadingFixture.tail(size: Self.large),
-                ["Routing keys 2", "order.eu \(Meter.text(0.6, width: 27)) 3 33B"]
+                ["By cause 2", "\(Meter.text(0.6, width: 12)) 3 key order.eu"]
             ),
         ]
         for (state, wanted) in screens {

@@ -59,11 +59,9 @@ struct ConnectedBroker {
         return all
     }
 
-    func move(_ order: MoveOrder) async throws -> MoveTally {
-        let uri = uri
-        return try await MessageMover(origin: .thisProcess) { () throws(EndpointError) in [uri] }
-            .move(order, at: endpoint) { _ in }
-    }
+    var mover: MessageMover { MessageMover(origin: .thisProcess) { [uri] () throws(EndpointError) in [uri] } }
+
+    func move(_ order: MoveOrder) async throws -> MoveTally { try await mover.move(order, at: endpoint) { _ in } }
 }
 
 /// Runs a test with a broker of its own.

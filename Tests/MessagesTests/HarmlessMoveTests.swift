@@ -35,7 +35,7 @@ struct HarmlessMoveTests {
             try await broker.channel.call(QueueBind(queue: "new", exchange: "amq.direct", routingKey: "old"))
             try await broker.publish(20, to: "old")
             let order = MoveOrder(
-                from: Self.old, to: .exchange("amq.direct"), count: 20, selection: MessageSelection([.text("7")]))
+                from: Self.old, to: .exchange("amq.direct"), count: 20, selection: try MessageSelection(parsing: "7"))
             #expect(try await broker.move(order).unselected == 18)
             #expect(try await broker.drain("new").map(\.body) == ["m7", "m17"])
             #expect(try await broker.ready("old") == 18)
@@ -136,7 +136,8 @@ struct HarmlessMoveTests {
             try await broker.declare("old", ["x-max-length": .int32(3)])
             try await broker.publish(3, to: "old")
             var order = MoveOrder(
-                from: Self.old, to: .queue("old"), count: 1, keeps: true, selection: MessageSelection([.text("m1")]),
+                from: Self.old, to: .queue("old"), count: 1, keeps: true,
+                selection: try MessageSelection(parsing: "m1"),
                 body: Array("new".utf8))
             #expect(try await broker.move(order).problem == "old is full: its limit is 3 messages")
             order.keeps = false

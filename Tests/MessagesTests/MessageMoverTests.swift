@@ -76,11 +76,15 @@ struct MessageMoverTests {
             let target = try await connection.openChannel()
             let late = LateConfirm(of: 5, on: target)
             let order = MoveOrder(from: Self.old, to: .queue("new"), count: 5)
+            let source = QueueSource(order, on: try await connection.openChannel(), isAutoDelete: false, start: (5, 0))
+            let publishing = MoveRun.Publishing(
+                user: nil, room: TargetRoom(try await MovePlan.read(order, at: broker.endpoint), source: "old"),
+                meter: QueueMeter(vhost: "/", channel: broker.channel, endpoint: broker.endpoint))
             let run = MoveRun(
-                order, user: nil, source: try await connection.openChannel(), target: target,
-                room: TargetRoom(try await MovePlan.read(order, at: broker.endpoint), source: "old"),
-                meter: QueueMeter(vhost: "/", channel: broker.channel, endpoint: broker.endpoint), cutShort: nil
-            ) { late.report($0) }
+                order, from: source, to: BrokerTarget(target), publishing: publishing, on: connection.eventLoop
+            ) {
+                late.report($0)
+            }
             let tally = await run.run()
             await connection.close()
             #expect(tally.moved == 5 && tally.unsure == 0 && tally.problem == nil)
@@ -117,6 +121,17 @@ struct MessageMoverTests {
                 try await broker.drain("new").map(\.body) == ["m7", "m27", "m47", "m67", "m71", "m75", "m79", "m87"])
             #expect(tally.moved == 8 && tally.unselected == 92)
             #expect(try await broker.ready("old") == 92)
+        }
+    }
+
+    @Test("a selection is bounded by the messages that stay, not by those that go")
+    func largeSelection() async throws {
+        try await withConnectedBroker { broker in
+            for queue in ["old", "new"] { try await broker.declare(queue) }
+            try await broker.publish(10_500, to: "old")
+            let tally = try await broker.move(
+                MoveOrder(from: Self.old, to: .queue("new"), selection: MessageSelection(parsing: "!m10499")))
+            #expect(tally.moved == 10_499 && tally.unselected == 1 && tally.beyondLimit == 0)
         }
     }
 
@@ -207,7 +222,7 @@ struct MessageMoverTests {
         try await withConnectedBroker { broker in
             try await broker.declare("old")
             try await broker.publish(3, to: "old") { _ in BasicProperties(headers: ["k": .int16(1)]) }
-            let second = MessageSelection([.exactly(exchange: "", routingKey: "old", body: Array("m1".utf8))])
+            let second = try MessageSelection(parsing: "m1")
             let tally = try await broker.move(
                 MoveOrder(from: Self.old, to: .queue("old"), count: 1, selection: second, body: Array("new".utf8)))
             #expect(tally.moved == 1 && tally.problem == nil)

@@ -12,6 +12,8 @@ enum ConsoleEvent: Sendable {
     case paste(String)
     /// The mouse was used.
     case mouse(MouseEvent)
+    /// The user's editor has ended with this text.
+    case edited(Result<[UInt8], Editor.Failure>)
     /// Another process asked this one to suspend (SIGTSTP).
     case suspendAsked
     /// The terminal has this size now.
@@ -36,4 +38,11 @@ enum ConsoleEvent: Sendable {
     case trouble(String)
     /// Time has passed.
     case tick
+
+    var isOfUser: Bool {
+        switch self {
+        case .key, .paste, .mouse, .edited: true
+        default: false
+        }
+    }
 }

@@ -99,7 +99,9 @@ private final class OpenBroker {
     private let polling: Task<Void, Never>
 
     init(_ broker: ConsoleBroker, directory: BrokerDirectory, screen: Screen, waker: Waker, options: ConsoleOptions) {
-        let (mailbox, settings) = (Mailbox<ConsoleEvent>(waker: waker), broker.settings)
+        let mailbox = Mailbox<ConsoleEvent>(waker: waker)
+        var settings = broker.settings
+        settings.actionLog = options.actionLog
         let client = PollingClient(
             endpoints: broker.endpoints, interval: broker.interval, visible: PanelID.overview.resources,
             queues: settings.queues

@@ -129,6 +129,11 @@ struct Session {
             Task { mailbox.post(.verified(mutation, isDone: await mutation.isDone(at: endpoint))) }
         case .stop(let job): jobs[job]?.cancel()
         case .request(let request): request.base.send(services)
+        case .edit(let text, let isJSON):
+            let result = screen.lend { Editor.edit(text, isJSON: isJSON) }
+            // Before any other event, which would find the browser idle.
+            update(&state, .edited(result))
+            mailbox.post(.resize(screen.size))
         case .copy, .export, .save, .redraw, .suspend: desk.run(effect)
         case .openContext(let ticket, let name, let login): openContext(name, login: login, ticket)
         case .showContext(let name): wantedContext = name

@@ -31,6 +31,8 @@ public struct ConsoleSettings: Sendable {
     public var amqpAddress: @Sendable (_ endpoint: String, Overview?) -> String? = { _, _ in nil }
     /// How far the person's clock is ahead of UTC, for times of the day.
     public var utcOffset: Duration = .zero
+    /// The log beside which copies of queues are kept; nil to offer none.
+    var actionLog: ActionLog?
     /// What each key does.
     public var keys = KeyMap.standard
     /// Errors in the user's key file: the first one is shown when the console opens.

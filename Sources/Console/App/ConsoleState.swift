@@ -35,8 +35,10 @@ public struct ConsoleState: Sendable {
     /// The own state of each panel that has one.
     private var panels: [PanelID: any Panel] = [:]
     var dialog: (any Dialog)?
-    /// Dialogs that open as soon as no other is open.
-    var waitingDialogs: [any Dialog] = []
+    /// When the user last pressed a key, clicked, or came back from the editor.
+    var inputAt: Duration = .zero
+    /// The bodies that were published last, the newest first.
+    var publishedBodies: [String] = []
     /// The last form whose change was not accepted yet.
     var sentForm: SentForm?
     /// When ctrl-c was pressed; nil if another key followed.

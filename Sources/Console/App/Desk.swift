@@ -60,9 +60,9 @@ struct Desk {
             return
         }
         switch screen.copy(text) {
-        case .sent: mailbox.post(.done("copied \(text)"))
+        case .sent: mailbox.post(.done("copied \(text.brief)"))
         case .sentToMultiplexer:
-            mailbox.post(.trouble("\(text) may not be copied: a tmux on the way needs 'set -s set-clipboard on'"))
+            mailbox.post(.trouble("\(text.brief) may not be copied: a tmux on the way needs 'set -s set-clipboard on'"))
         case .impossible: mailbox.post(.trouble("not copied: this terminal has no clipboard for programs"))
         }
     }
@@ -78,10 +78,17 @@ struct Desk {
             let client = try await tmux(["display-message", "-p", "#{client_name}"])
             let capabilities = client.isEmpty ? "" : try await tmux(["show-messages", "-T", "-t", client])
             return capabilities.contains(" Ms: (string)")
-                ? .done("copied \(text)")
-                : .trouble("\(text) is only in tmux's paste buffer: tmux knows no clipboard of this terminal")
+                ? .done("copied \(text.brief)")
+                : .trouble("\(text.brief) is only in tmux's paste buffer: tmux knows no clipboard of this terminal")
         } catch {
             return .trouble("not copied: tmux \(error.reason)")
         }
+    }
+}
+
+extension String {
+    /// What to call a text that is copied.
+    fileprivate var brief: String {
+        utf8.count > 255 || contains(where: \.isNewline) ? "a text of \(Figures.exact(utf8.count)) bytes" : self
     }
 }

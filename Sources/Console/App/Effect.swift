@@ -18,6 +18,8 @@ enum Effect: Hashable, Sendable {
     /// Copy this text to the terminal's clipboard; answer with ``ConsoleEvent/done(_:)`` or
     /// ``ConsoleEvent/trouble(_:)``.
     case copy(String)
+    /// Give the terminal to the user's editor with this text; answer with ``ConsoleEvent/edited(_:)``.
+    case edit([UInt8], isJSON: Bool)
     /// Write this table to a new file in the working directory; answer in the same way.
     case export(TableExport)
     /// The same for the past that the console remembers.

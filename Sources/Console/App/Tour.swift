@@ -37,7 +37,9 @@ struct Tour: Sendable {
         if mutation.creates?.panel == .queues { done.insert(.declare) }
         switch result {
         case .removed where mutation.target == Self.full: done.insert(.purge)
-        case .moved(let tally, let order) where order.from == Self.deadLetters && !order.keeps && tally.moved > 0:
+        case .moved where mutation.target == Self.full && mutation.words.verb == "purge": done.insert(.purge)
+        case .moved(let tally, let order)
+        where order.from == Self.deadLetters && order.target == .origin && tally.moved > 0:
             done.insert(.sendBack)
         default: break
         }

@@ -138,6 +138,11 @@ extension ConsoleState {
     /// Leaves a remote broker at once. A broker in this process ends or stops with the console, so the user is asked
     /// first.
     mutating func leave(_ way: LeaveQuestion.Way) -> [Effect] {
+        // A process that is stopped would keep the messages from their consumers, and then lose its connection.
+        if way == .suspend, feed?.isHolding == true {
+            status = .note("the held messages go back first; \(keyName(of: .suspend)) then suspends")
+            return stopReading()
+        }
         if way == .suspend, lossOnQuit == nil { return [.suspend] }
         if way == .quit, !isEmbedded, !others.hasEmbedded { return [.quit] }
         dialog = LeaveQuestion(way: way, openedAt: now)

@@ -37,7 +37,7 @@ extension ConsoleState {
     /// Asks before the last change that can be undone is undone.
     mutating func askUndo() -> [Effect] {
         act(on: undoable.last) { state, undo in
-            if let refusal = undo.refusal {
+            if let refusal = undo.refusal ?? undo.steps.compactMap({ $0.refusal(state) }).first {
                 state.status = .note("undo: \(refusal)")
             } else {
                 state.ask(
@@ -74,7 +74,7 @@ extension ConsoleState {
         }
         bulkRun?.sent = next
         if let status = bulkRun?.status { self.status = status }
-        return [.perform(next)]
+        return next.willStart(&self) + [.perform(next)]
     }
 
     /// Whether several changes run and some are not sent yet, so that the run can be stopped.

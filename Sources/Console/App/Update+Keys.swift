@@ -41,8 +41,9 @@ extension ConsoleState {
 
     mutating func paste(_ text: String) {
         guard var dialog else { return status = .note("Paste ignored. Press / to filter or : for a command first.") }
-        // Only the first line: a field has one line, and text after a line end was meant for a shell.
-        dialog.paste(String(text.prefix { !$0.isNewline }))
+        // In a field of one line, text after a line end was meant for a shell.
+        let takesLines = (dialog as? Form)?.focused?.takesLines == true
+        dialog.paste(takesLines ? text : String(text.prefix { !$0.isNewline }))
         self.dialog = dialog
         if !dialog.freezesRows { updateRows() }
     }

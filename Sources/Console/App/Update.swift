@@ -1,4 +1,5 @@
 import ManagementModel
+import MessagesModel
 import Monitor
 import Terminal
 
@@ -15,11 +16,14 @@ extension ConsoleState {
         self.now = max(self.now, now)
         stopBulk(afterPause: pause)
         play(for: pause)
+        if event.isOfUser { inputAt = self.now }
         var effects: [Effect] = []
         switch event {
         case .key(let key): effects += press(key)
         case .paste(let text): paste(text)
         case .mouse(let mouse): effects += use(mouse)
+        case .edited(.success(let body)): edited(body)
+        case .edited(.failure(let error)): status = StatusMessage(outcome: .failed, text: "edit: \(error.reason)")
         case .suspendAsked: effects += leave(.suspend)
         case .resize(let size):
             self.size = size
@@ -78,7 +82,6 @@ extension ConsoleState {
 
     /// Work after every event.
     private mutating func settle() -> [Effect] {
-        if dialog == nil, !waitingDialogs.isEmpty { dialog = waitingDialogs.removeFirst() }
         panelSize = panelArea(on: size).size
         list.settleWindow(height: listLayout.rowCount)
         let state = self
@@ -121,6 +124,7 @@ extension ConsoleState {
         log(mutation, result)
         if case .success(let made) = result { tour?.see(mutation, made, by: lastAction, at: now) }
         if bulkRun?.sent == mutation {
+            if mutation.job != nil { mutation.didEnd(&self, result) }
             bulkRun?.record(result)
             if let done = bulkRun?.completedUndo { undoable.removeAll { $0.target == done.target } }
             return nextOfBulk()
@@ -128,15 +132,15 @@ extension ConsoleState {
         status = .finished(mutation, result)
         mutation.didEnd(&self, result)
         finishForm(of: mutation, result)
-        guard case .success = result else { return [] }
-        conclude(mutation)
+        guard case .success(let made) = result else { return [] }
+        if case .moved(let tally, _) = made { conclude(mutation.ended(with: tally)) } else { conclude(mutation) }
         return [.monitor(.refresh)]
     }
 
     /// Follows a change that was made: closes what it has removed, and offers its undo.
     mutating func conclude(_ mutation: Mutation) {
         if let ref = mutation.removes { close(ref) }
-        if let undo = mutation.undo {
+        if let undo = mutation.undo, !undo.steps.isEmpty {
             undoable.append(undo)
             let key = keyName(of: .undo)
             status?.text += "; \(key) \(undo.hint)"

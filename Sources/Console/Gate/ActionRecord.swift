@@ -59,8 +59,15 @@ public struct ActionRecord: Codable, Hashable, Sendable {
                 .time(includingFractionalSeconds: true))
     }
 
-    /// Whether it moves messages out of a queue.
-    var isMove: Bool { action == "move from" }
+    /// Whether messages may be at two places if it is killed: a move, a restore, or a save that takes them.
+    var isMove: Bool { settings["keeps"] == .bool(false) }
+
+    /// The sentence about a move that was killed.
+    package var interruption: String {
+        let to = settings["to"].map { " to \($0)" } ?? ""
+        return
+            "\(action) \(name)\(to) was interrupted: up to \(Figures.exact(MoveOrder.window)) messages may be duplicated, at \(endpoint)"
+    }
 
     /// The end record of a change whose process was killed.
     func interrupted(at time: Date) -> ActionRecord {
@@ -78,8 +85,7 @@ public struct ActionRecord: Codable, Hashable, Sendable {
         case .success(let result):
             outcome = .accepted
             switch result {
-            case .removed(let count): self.count = count
-            case .messages(let messages): count = messages.count
+            case .removed(let count), .returned(let count): self.count = count
             case .moved(let tally, _):
                 count = tally.moved
                 error = tally.problem

@@ -9,7 +9,7 @@ struct BlastRadius: Sendable {
     var lostMessages: Int? = 0
     /// Whether the user must type the object's name, however few messages are lost.
     var needsTypedName = false
-    /// Whether the broker accepts the ``Mutation/options`` for this object.
+    /// Whether the broker accepts the conditions among the ``Mutation/options`` for this object.
     var allowsOptions = false
     /// How to undo the change; nil if that is not possible.
     var undo: Undo?

@@ -1,4 +1,5 @@
 import ManagementModel
+import MessagesModel
 import Terminal
 
 /// The confirmation of several changes at once: what they hit together, with the numbers from the list.
@@ -101,6 +102,8 @@ struct BulkRun: Sendable {
     var removed = 0
     var failed = 0
     var firstError: String?
+    /// What became of the messages of a restore.
+    private var restored = ""
     /// The number of changes that are not sent because the run was stopped.
     private var dropped = 0
     /// Why it was stopped; nil if the user did it.
@@ -120,6 +123,11 @@ struct BulkRun: Sendable {
         done += 1
         switch result {
         case .success(.removed(let count)): removed = removed.addingReportingOverflow(count).partialValue
+        case .success(.moved(let tally, let order)) where tally.isComplete: restored = ", " + tally.words(order)
+        case .success(.moved(let tally, let order)):
+            (failed, firstError) = (failed + 1, tally.words(order))
+            // The undo is offered again, and goes on where it has stopped.
+            isRestored = tally.nextLine == nil
         case .success: break
         case .failure(let error):
             failed += 1
@@ -127,7 +135,7 @@ struct BulkRun: Sendable {
             // Each further change would wait as long, and might be carried out at any later time.
             if error.leavesResultUnknown { stop(because: "the last result is unknown") }
             // The object was not restored. If another object has its name now, the next steps must not change that one.
-            if undo != nil, done == 1 {
+            if undo != nil, done == 1 || sent?.job != nil {
                 isRestored = false
                 stop()
             }
@@ -146,7 +154,7 @@ struct BulkRun: Sendable {
 
     /// The progress, or at the end the result.
     var status: StatusMessage {
-        let gone = removed > 0 ? ", \(Figures.exact(removed)) messages deleted" : ""
+        let gone = removed > 0 ? ", \(Figures.exact(removed)) messages deleted" : restored
         if dropped > 0 {
             let errors = failed > 0 ? "\(failed) failed: \(firstError ?? "")" : nil
             let reasons = [stopReason, errors].compactMap { $0 }

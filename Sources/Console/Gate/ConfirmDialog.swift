@@ -33,6 +33,8 @@ struct ConfirmDialog: Sendable {
     var ticket: Ticket
     private(set) var lookup = Lookup.pending
     private(set) var isReadingAgain = false
+    /// Whether a switch has made another change of it, whose object is not read yet.
+    private var isSwitched = false
     private(set) var focus = Focus.cancel
     private(set) var typedName = TextField()
     /// Why the name must be typed. A number that falls later does not change this; an unknown number that turns out to
@@ -49,7 +51,10 @@ struct ConfirmDialog: Sendable {
 
     /// The switches that the dialog shows.
     var options: [Mutation.Option] {
-        if case .known(let radius) = lookup, radius.allowsOptions { mutation.options } else { [] }
+        guard case .known(let radius) = lookup else {
+            return isSwitched ? mutation.options.filter { !$0.isCondition } : []
+        }
+        return mutation.options.filter { radius.allowsOptions || !$0.isCondition }
     }
 
     /// The change to send, with the way to undo it.
@@ -89,7 +94,7 @@ struct ConfirmDialog: Sendable {
         guard mutation.asksOnSideEffects, case .pending = lookup, case .success(let radius) = result else {
             return false
         }
-        return radius.effects.isEmpty
+        return radius.effects.isEmpty && !radius.needsTypedName
     }
 
     /// The object was read.
@@ -98,6 +103,8 @@ struct ConfirmDialog: Sendable {
         switch result {
         case .success(let radius):
             lookup = .known(radius)
+            if isSwitched, case .option = focus { focus = .option(options.count - 1) }
+            isSwitched = false
             let before = typingReason
             switch radius.losesManyMessages {
             case _ where radius.needsTypedName: typingReason = .always
@@ -109,15 +116,14 @@ struct ConfirmDialog: Sendable {
             if before == nil, typingReason != nil, focus == .confirm { focus = .name }
             if typingReason == nil, focus == .name { focus = .cancel }
         case .failure(let error):
-            lookup = .failed(error)
-            focus = .cancel
+            (lookup, focus, isSwitched) = (.failed(error), .cancel, false)
         }
     }
 
     /// Whether the object should be read again. If so, the request counts as in flight from then on.
     mutating func wantsReading(at now: Duration, as ticket: Ticket) -> Bool {
-        guard case .known(let radius) = lookup, !isReadingAgain, now - radius.readAt > Self.maxRadiusAge
-        else { return false }
+        let isOld = if case .known(let radius) = lookup { now - radius.readAt > Self.maxRadiusAge } else { isSwitched }
+        guard isOld, !isReadingAgain else { return false }
         isReadingAgain = true
         self.ticket = ticket
         return true
@@ -147,7 +153,12 @@ struct ConfirmDialog: Sendable {
             typedName.handle(key)
         case (.right, .cancel), (.left, .confirm): move(focus == .cancel ? 1 : -1)
         case (" ", .option(let index)), (.enter, .option(let index)):
-            if options.indices.contains(index) { mutation = options[index].toggled() }
+            guard options.indices.contains(index) else { break }
+            let option = options[index]
+            mutation = option.toggled()
+            if option.isCondition { break }
+            (lookup, typingReason, typedName, focus) = (.pending, nil, TextField(), .option(0))
+            (isSwitched, isReadingAgain) = (true, false)
         default: break
         }
         return .stays

@@ -9,8 +9,8 @@ extension ConsoleState {
     private static let repairs: Set<Action> = [.faultMenu, .restartNode]
     /// The changes that do not write to RabbitMQ's metadata store. Every other change does.
     private static let withoutMetadata: Set<Action> = [
-        .purgeQueue, .getMessages, .move, .publish, .closeConnection, .restartShovel, .restartLink, .transferLeader,
-        .rebalance,
+        .purgeQueue, .browse, .move, .publish, .closeConnection, .restartShovel, .restartLink, .transferLeader,
+        .rebalance, .moveMessages, .dropMessages, .editMessage,
     ]
 
     /// Why the cluster cannot change its definitions; nil if it can, or if the nodes are not known.

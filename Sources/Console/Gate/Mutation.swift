@@ -20,7 +20,7 @@ struct Mutation: Sendable {
     var readBlastRadius: @Sendable (any Inspecting) async throws(EndpointError) -> BlastRadius = { _ in
         BlastRadius { _ in [] }
     }
-    /// Whether its form leads to a confirmation if ``readBlastRadius`` finds side effects.
+    /// Whether its form leads to a confirmation if ``readBlastRadius`` finds side effects, or asks for the name.
     var asksOnSideEffects = false
     /// Switches in the confirmation.
     var options: [Option] = []
@@ -32,7 +32,7 @@ struct Mutation: Sendable {
     /// Updates the console when the change is sent.
     var willStart: @Sendable (inout ConsoleState) -> [Effect] = { _ in [] }
     /// Makes the change.
-    let perform: @Sendable (BrokerServices) async throws(EndpointError) -> MutationResult
+    let perform: Work
     /// How to find out later whether the change was made, if the broker does not answer; nil if no state shows that.
     var evidence: Evidence?
     /// Whether ``perform`` only reads from the broker, so that a read-only or locked console allows it.
@@ -49,6 +49,8 @@ struct Mutation: Sendable {
     var removes: ObjectRef?
     /// How to undo it. The confirmation sets this from ``BlastRadius/undo``, because it depends on what was read.
     var undo: Undo?
+
+    typealias Work = @Sendable (BrokerServices) async throws(EndpointError) -> MutationResult
 
     /// Work that takes long, and that ends cleanly when it is cancelled. One of each kind runs at a time.
     struct Job: Hashable, Sendable { let name: String }
@@ -71,6 +73,9 @@ struct Mutation: Sendable {
     struct Option: Sendable {
         let label: String
         let isOn: Bool
+        /// A condition is offered only if the broker accepts it (``BlastRadius/allowsOptions``). Any other switch changes
+        /// what happens, so the object is read again.
+        var isCondition = true
         /// The same change with this switch toggled.
         let toggled: @Sendable () -> Mutation
     }
@@ -113,7 +118,7 @@ struct Undo: Sendable {
     let button: String
     let sentences: [String]
     /// The first change restores the object. The others are sent only if the first one succeeds.
-    let steps: [Mutation]
+    var steps: [Mutation]
     /// Why it cannot be done; nil if it can.
     var refusal: String?
 }

@@ -1,4 +1,3 @@
-import ManagementModel
 import MessagesModel
 
 /// The result of a change.
@@ -11,11 +10,8 @@ enum MutationResult: Hashable, Sendable {
     case published(routed: Bool)
     /// Definitions were compared, perhaps after an import.
     case compared(DefinitionsComparison)
-    /// Messages were read.
-    case messages([FetchedMessage])
+    /// This number of messages was read, and is back in its queue.
+    case returned(Int)
     /// Messages were moved or copied.
     case moved(MoveTally, by: MoveOrder)
-
-    /// Maximum bytes read of a body to show it. A body that is shown whole can be edited.
-    static let shownBytes = Form.Field.maxText
 }

@@ -4,13 +4,7 @@ import MessagesModel
 extension StatusMessage {
     /// Moves were killed before they ended.
     static func interrupted(_ moves: [ActionRecord]) -> StatusMessage {
-        let texts = moves.map { move in
-            let to = move.settings["to"].map { "\($0)" } ?? ""
-            let count = Figures.exact(MoveOrder.window)
-            return "move from \(move.name) to \(to) was interrupted: up to \(count) messages may be duplicated, "
-                + "at \(move.endpoint)"
-        }
-        return StatusMessage(outcome: .failed, text: texts.joined(separator: "; "))
+        StatusMessage(outcome: .failed, text: moves.map(\.interruption).joined(separator: "; "))
     }
 
     /// A change is under way.
@@ -24,8 +18,8 @@ extension StatusMessage {
         switch result {
         case .success(.removed(let removed)):
             return StatusMessage(outcome: .accepted, text: "\(what): \(Figures.messages(removed)) deleted")
-        case .success(.messages(let messages)):
-            return StatusMessage(outcome: .accepted, text: "\(what): \(Figures.messages(messages.count)) read")
+        case .success(.returned(let count)):
+            return StatusMessage(outcome: .accepted, text: "\(what): \(Figures.messages(count)) put back")
         case .success(.compared(let comparison)):
             return StatusMessage(outcome: .accepted, text: "\(what): \(comparison.summary)")
         case .success(.published(routed: true)):
@@ -33,9 +27,10 @@ extension StatusMessage {
         case .success(.published(routed: false)):
             return StatusMessage(outcome: .failed, text: "\(what): unroutable, the message was dropped")
         case .success(.moved(let tally, let order)):
+            let deleted = mutation.removes != nil && tally.problem == nil
             return StatusMessage(
-                outcome: tally.problem == nil && tally.unsure == 0 ? .accepted : .failed,
-                text: "\(what): \(tally.words(order))")
+                outcome: deleted ? .accepted : tally.outcome,
+                text: "\(what): \(tally.words(order))\(deleted ? "; the queue is deleted" : "")")
         case .success(.accepted):
             return StatusMessage(outcome: .accepted, text: "\(what): accepted")
         case .failure(let error) where error.leavesResultUnknown && !mutation.onlyReads:

@@ -192,7 +192,7 @@ extension Attention.Item {
             advice = "Closing the connection requeues them."
         case .noConsumer(let ready):
             let waiting = getsDeadLetters ? ready.counting("dead letter") : "\(Figures.exact(ready)) ready"
-            (brief, remedies, hasDeadLetters) = (waiting + " and no consumer", [.move, .getMessages], getsDeadLetters)
+            (brief, remedies, hasDeadLetters) = (waiting + " and no consumer", [.move, .browse], getsDeadLetters)
         case .deadLetters(let count, let target): brief = "\(Figures.exact(count)) dead letters wait for \(target)"
         case .collectsLog: (brief, remedies) = ("collects the log without a limit", [.purgeQueue])
         case .growing(let perSecond, _, let fullIn):

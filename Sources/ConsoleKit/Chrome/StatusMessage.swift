@@ -6,6 +6,8 @@ package struct StatusMessage: Hashable, Sendable {
         case pending
         /// It was accepted.
         case accepted
+        /// It has done less than was meant, or nothing.
+        case warning
         /// It did not happen, or it is not known whether it did.
         case failed
         /// A message that is not about a change.
@@ -25,6 +27,7 @@ package struct StatusMessage: Hashable, Sendable {
             switch outcome {
             case .pending: ("…", .text)
             case .accepted: ("✓", .good)
+            case .warning: ("▲", .warning)
             case .failed: ("!", .critical)
             case .note: ("·", .dim)
             }

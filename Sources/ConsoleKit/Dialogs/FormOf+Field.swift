@@ -23,6 +23,8 @@ extension FormOf {
         private var isSuggestion = false
         /// What the user had typed before completing; nil if the last key did not complete.
         private var stem: String?
+        /// The texts to recall, the next one first.
+        private var earlier: [String] = []
 
         private init(_ label: String, _ value: Value) {
             self.label = label
@@ -38,6 +40,23 @@ extension FormOf {
             var field = Field.text(label, text)
             field.isSuggestion = true
             return field
+        }
+
+        /// A text of several lines. ctrl-p takes one of the `earlier` texts after the other.
+        package static func lines(_ label: String, earlier: [String]) -> Field {
+            var field = Field(label, .text(TextField(maximumLength: maxText, takesLines: true)))
+            field.earlier = earlier
+            return field.hint(
+                "^n begins a new line; a paste keeps its lines." + (earlier.isEmpty ? "" : " ^p takes an earlier one."))
+        }
+
+        package var takesLines: Bool { if case .text(let field) = value { field.takesLines } else { false } }
+
+        /// Moves the cursor to another line of the text; false if there is none.
+        mutating func moveLine(_ key: Key) -> Bool {
+            guard case .text(var field) = value, field.handle(key) else { return false }
+            value = .text(field)
+            return true
         }
 
         /// A password.
@@ -102,6 +121,10 @@ extension FormOf {
         /// Handles a key that edits the text, chooses or switches.
         package mutating func press(_ key: Key) {
             switch value {
+            case .text where key == .control("p") && !earlier.isEmpty:
+                // What was typed comes round again.
+                earlier += text.isEmpty ? [] : [text]
+                value = .text(TextField(text: earlier.removeFirst(), maximumLength: Self.maxText, takesLines: true))
             case .text(var field):
                 if case .character = key, isSuggestion { field = TextField(maximumLength: Self.maxText) }
                 field.handle(key)

@@ -19,7 +19,9 @@ extension FormOf {
             lines = TextWidth.wrap(text, width).map { .text($0, refusal == nil ? .warning : .critical) } + [.empty]
         }
         let labelWidth = max(DialogLine.labelWidth, (fields.map { TextWidth.of($0.label) }.max() ?? 0) + 1)
-        lines += fields.enumerated().map { line($1, isFocused: $0 == focus, labelWidth: labelWidth, width: width) }
+        lines += fields.enumerated().flatMap {
+            self.lines(of: $1, isFocused: $0 == focus, labelWidth: labelWidth, width: width)
+        }
         let problem = problem
         lines += notes(wasTried ? problem : nil, source, width: width)
         lines.append(
@@ -30,15 +32,20 @@ extension FormOf {
         return lines
     }
 
-    private func line(_ field: Field, isFocused: Bool, labelWidth: Int, width: Int) -> DialogLine {
+    private func lines(of field: Field, isFocused: Bool, labelWidth: Int, width: Int) -> [DialogLine] {
         // A choice is drawn with a blank after its label.
         let label = TextWidth.padRight(field.label, labelWidth - 1)
         switch field.value {
         case .text(let text):
-            return .field(
-                label + " ", field.isSecret ? text.masked : text, isFocused: isFocused, width: width - labelWidth)
-        case .choice: return .choice(label, "‹ \(field.text) ›", isFocused: isFocused)
-        case .flag(let isOn): return .choice(label, DialogLine.check(isOn), isFocused: isFocused)
+            // Of a long text the lines around the cursor are shown, each with its number.
+            let (all, cursor) = (field.isSecret ? text.masked : text).lines
+            let first = max(0, min(cursor - 2, all.count - 6))
+            return all.enumerated().dropFirst(first).prefix(6).map { place, line in
+                let name = place == 0 ? label : TextWidth.padLeft("\(place + 1)", labelWidth - 1)
+                return .field(name + " ", line, isFocused: isFocused && place == cursor, width: width - labelWidth)
+            }
+        case .choice: return [.choice(label, "‹ \(field.text) ›", isFocused: isFocused)]
+        case .flag(let isOn): return [.choice(label, DialogLine.check(isOn), isFocused: isFocused)]
         }
     }
 

@@ -81,6 +81,7 @@ package struct FormOf<Sequel, Source, Poll: Hashable & Sendable>: Sendable {
 
     /// Handles a key; nothing is sent in the first moments of the form (`Duration.confirmDelay`).
     package mutating func press(_ key: Key, _ source: Source, at now: Duration) -> Outcome {
+        if key == .up || key == .down, focused != nil, fields[focus].moveLine(key) { return .stays }
         switch key {
         case .escape, .control("c"): return .cancelled
         case .tab, .down: focus = (focus + 1) % (submit + 1)

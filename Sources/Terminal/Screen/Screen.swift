@@ -153,13 +153,24 @@ public final class Screen {
 
     /// Restores the terminal and stops the process as ctrl-z does. When the process continues, the last frame is drawn
     /// again. Ask the user first if clients depend on this process.
-    public func suspend() {
+    public func suspend() { withoutScreen(Signals.stop) }
+
+    /// Restores the terminal for another program, such as an editor, and then draws the last frame again. A ctrl-c
+    /// meanwhile is meant for that program.
+    public func lend<Value>(to work: () -> Value) -> Value {
+        defer { Signals.discardTyped() }
+        return withoutScreen(work)
+    }
+
+    private func withoutScreen<Value>(_ work: () -> Value) -> Value {
         assertOpen()
         leaveTerminal()
-        Signals.stop()
-        takeTerminal()
-        refreshSize()
-        redraw()
+        defer {
+            takeTerminal()
+            refreshSize()
+            redraw()
+        }
+        return work()
     }
 
     /// What became of a text for the clipboard. Terminals do not report whether they took it.

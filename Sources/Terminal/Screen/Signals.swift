@@ -53,6 +53,17 @@ final class Signals {
         return handled.allSatisfy { sigismember(&blocked, $0) == 1 }
     }
 
+    /// Drops the signals that keys have sent to another program on this terminal. A pending signal that is set to be
+    /// ignored is discarded (POSIX, sigaction).
+    static func discardTyped() {
+        for number in [SIGINT, SIGQUIT, SIGTSTP] {
+            var handler = sigaction()
+            warren_default_signal(number, &handler)
+            signal(number, SIG_IGN)
+            warren_restore_signal(number, &handler)
+        }
+    }
+
     /// Stops the process and its job, as the terminal does for ctrl-z. Returns when the process continues.
     static func stop() {
         var handler = sigaction()

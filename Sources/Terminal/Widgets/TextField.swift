@@ -1,4 +1,4 @@
-/// One line of text being typed.
+/// A text being typed: one line, unless it ``takesLines``.
 public struct TextField: Hashable, Sendable {
     /// What has been typed.
     public var text: String { String(characters) }
@@ -6,11 +6,13 @@ public struct TextField: Hashable, Sendable {
     public private(set) var cursor: Int
     /// Maximum number of characters; further input is ignored.
     public var maximumLength: Int
+    /// Whether line ends and tabs are kept.
+    public let takesLines: Bool
     private var characters: [Character]
 
     /// A field with a text and the cursor at its end.
-    public init(text: String = "", maximumLength: Int = 1_024) {
-        self.maximumLength = max(maximumLength, 0)
+    public init(text: String = "", maximumLength: Int = 1_024, takesLines: Bool = false) {
+        (self.maximumLength, self.takesLines) = (max(maximumLength, 0), takesLines)
         characters = []
         cursor = 0
         insert(text)
@@ -23,26 +25,32 @@ public struct TextField: Hashable, Sendable {
         return field
     }
 
-    /// Inserts typed or pasted text at the cursor. Control characters are left out, also newlines, so that pasted text
-    /// never submits anything.
+    /// Inserts typed or pasted text at the cursor. Control characters are left out, in one line also line ends.
     public mutating func insert(_ text: String) {
         let free = max(maximumLength - characters.count, 0)
         var taken: [Character] = []
-        for character in text
-        where !character.unicodeScalars.contains(where: { $0.properties.generalCategory == .control }) {
-            if taken.count == free { break }
-            taken.append(character)
+        for character in text where taken.count < free {
+            // A terminal pastes a line end as a carriage return.
+            if takesLines, ["\n", "\r", "\r\n", "\t"].contains(character) {
+                taken.append(character == "\t" ? "\t" : "\n")
+            } else if !character.unicodeScalars.contains(where: { $0.properties.generalCategory == .control }) {
+                taken.append(character)
+            }
         }
         characters.insert(contentsOf: taken, at: cursor)
         cursor += taken.count
     }
 
     /// Handles a key; false if the field has no use for it. Besides the editing keys: ctrl-u deletes up to the cursor,
-    /// ctrl-k from the cursor on, ctrl-w deletes the word before it, ctrl-e goes to the end.
+    /// ctrl-k from the cursor on, ctrl-w deletes the word before it, ctrl-e goes to the end. With several lines,
+    /// ctrl-n begins a new one, and the arrows move between them.
     @discardableResult
     public mutating func handle(_ key: Key) -> Bool {
         switch key {
         case .character(let character): insert(String(character))
+        case .control("n") where takesLines: insert("\n")
+        case .up where lines.cursor > 0: moveToLine(lines.cursor - 1)
+        case .down where lines.cursor < lines.all.count - 1: moveToLine(lines.cursor + 1)
         case .left: cursor = max(cursor - 1, 0)
         case .right: cursor = min(cursor + 1, characters.count)
         case .home: cursor = 0
@@ -55,6 +63,24 @@ public struct TextField: Hashable, Sendable {
         default: return false
         }
         return true
+    }
+
+    /// Each line as a field of its own, and the place of the one that has the cursor.
+    public var lines: (all: [TextField], cursor: Int) {
+        let all = characters.split(separator: "\n", omittingEmptySubsequences: false)
+        let fields = all.map { line in
+            var field = self
+            field.characters = line.map { $0 == "\t" ? " " : $0 }
+            field.cursor = (line.startIndex...line.endIndex).contains(cursor) ? cursor - line.startIndex : 0
+            return field
+        }
+        return (fields, characters[..<cursor].count { $0 == "\n" })
+    }
+
+    private mutating func moveToLine(_ place: Int) {
+        let (all, own) = lines
+        cursor =
+            all[..<place].reduce(0) { $0 + $1.characters.count + 1 } + min(all[own].cursor, all[place].characters.count)
     }
 
     /// Draws it in one row, scrolled so that the cursor shows; `hasFocus` puts the terminal's cursor there.

@@ -61,7 +61,7 @@ struct SideEffectPropertyTests {
         let endpoint = try RemoteEndpoint(url, credentials: Credentials(for: url, environment: [:]))
         var made: [String: Int] = [:]
         for seed in seeds {
-            var run = TopologyRun(seed: seed, endpoint: endpoint, broker: uri)
+            var run = try TopologyRun(seed: seed, endpoint: endpoint, broker: uri)
             do { try await run.run() } catch {
                 Issue.record("WARREN_TOPOLOGY_SEED=\(seed): \(error)\nafter \(run.history)")
             }
@@ -75,8 +75,8 @@ struct SideEffectPropertyTests {
 /// One topology, and every kind of change on it in a random order.
 private struct TopologyRun {
     private enum Step: CaseIterable {
-        case declare, bind, unbind, purge, get, publish, publishToExchange, move, copy
-        case deleteQueue, deleteAndUndo, deleteMarked, deleteExchange
+        case declare, bind, unbind, purge, browse, publish, publishToExchange, move, copy
+        case deleteQueue, deleteAndUndo, purgeWithCopy, deleteWithCopy, deleteMarked, deleteExchange
         case setPolicy, setOtherPolicy, setOperatorPolicy, clearPolicy
         case permissions, closeConnection, deleteUser
     }
@@ -88,12 +88,14 @@ private struct TopologyRun {
     private let endpoint: RemoteEndpoint
     private let broker: AMQPURI
     private let context: BrokerServices
+    private let folder: TemporaryFolder
     private var expected: VhostContents
     private(set) var history: [String] = []
     /// How often each kind of change was made, and how often a dialog listed side effects.
     private(set) var made: [String: Int] = [:]
 
-    init(seed: UInt64, endpoint: RemoteEndpoint, broker: AMQPURI) {
+    init(seed: UInt64, endpoint: RemoteEndpoint, broker: AMQPURI) throws {
+        folder = try TemporaryFolder()
         var rng = SplitMix64(seed: seed)
         topology = RandomTopology(vhost: "t\(seed)", &rng)
         (self.rng, self.endpoint, self.broker, expected) = (rng, endpoint, broker, VhostContents(topology))
@@ -192,10 +194,8 @@ private struct TopologyRun {
         case .unbind: try await unbind()
         case .purge:
             if try await change(.purgeQueue(id(queue)), on: [queue]) != nil { expected.queues[queue]?.ready = 0 }
-        case .get:
-            let mode: AckMode = rng.chance(50) ? .remove : .requeue
-            guard try await change(.getMessages(id(queue), count: 2, mode: mode), on: [queue]) != nil else { return }
-            if mode == .remove { expected.add(-min(2, expected.queues[queue]?.ready ?? 0), to: queue) }
+        case .browse: try await browse(queue)
+        case .purgeWithCopy, .deleteWithCopy: try await keepCopy(of: queue, deletes: step == .deleteWithCopy)
         case .publish: try await publish(to: "", key: queue)
         case .publishToExchange: if let exchange { try await publish(to: exchange, key: "k") }
         case .move, .copy: try await move(to: queue, keeps: step == .copy)
@@ -268,6 +268,58 @@ private struct TopologyRun {
         history.append(tally.words(order))
         expected.add(tally.moved, to: target)
         if !keeps { expected.add(-tally.moved, to: source) }
+    }
+
+    /// Holds some messages, drops, saves or moves the first of them, and puts the others back.
+    private mutating func browse(_ queue: String) async throws {
+        guard expected.queues[queue]?.isExclusive == false else { return }
+        let (worker, ticket) = (context.worker(MessageFeedWorker.self), Ticket(number: 1))
+        try await worker.begin(.queue(id(queue), count: 3), ticket, at: endpoint)
+        let source = try #require(worker.mover(of: ticket) as? any MessageSource)
+        var held: [ReadMessage] = []
+        try await eventually("the reading") {
+            held += try source.dequeue(atMost: 3)
+            return source.hold?.isReading == false ? true : nil
+        }
+        if let first = held.first {
+            let choice = MessageChoice(messages: [first], from: id(queue), holder: ticket, words: "")
+            // A dead letter that dies in the same queue again is dropped as a cycle.
+            let other = rng.pick(
+                expected.queues.keys.sorted().filter { $0 != queue && !RandomTopology.sinks.contains(queue) })
+            let target =
+                rng.pick([.nowhere, .file(folder.path + "/saved"), other.map(MoveOrder.Target.queue) ?? .nowhere])
+                ?? .nowhere
+            let mutation: Mutation =
+                target == .nowhere ? .drop(choice) : .move(choice.order(to: target, keeps: false), heldBy: ticket)
+            if case .moved(let tally, _)? = try await change(mutation, mayFail: true)?.result {
+                expected.add(-tally.moved, to: queue)
+                if case .queue(let name) = target { expected.add(tally.moved, to: name) }
+            }
+        }
+        await source.close()
+        worker.close()
+    }
+
+    /// A queue with unacknowledged messages is not deleted. The undo brings back as many messages as there is room for.
+    private mutating func keepCopy(of queue: String, deletes: Bool) async throws {
+        guard let counts = expected.queues[queue], !counts.isExclusive, ![".", ".."].contains(queue) else { return }
+        let copy = QueueCopy(queue: id(queue), path: "\(folder.path)/\(deletes)", notes: folder.path)
+        let offer: Mutation =
+            deletes
+            ? .deleteQueue(id(queue), ifEmpty: false, ifUnused: false, copy: copy) : .purgeQueue(id(queue), copy: copy)
+        let (mutation, before) = (try #require(offer.options.last).toggled(), expected)
+        guard let (result, radius) = try await change(mutation), case .moved(let tally, let order) = result else {
+            return
+        }
+        history.append(tally.words(order))
+        if deletes, tally.problem == nil { return expected.remove(queue: queue) }
+        expected = before
+        expected.add(-tally.moved, to: queue)
+        guard tally.moved > 0, !deletes, let restore = radius.undo?.steps.last else { return }
+        try await compare()
+        if case .moved(let back, _)? = try await change(restore, mayFail: true)?.result {
+            expected.add(back.moved, to: queue)
+        }
     }
 
     private mutating func delete(_ queue: String, undoes: Bool) async throws {

@@ -37,9 +37,13 @@ extension Action {
         run: { state in
             if let queue = state.targetQueue {
                 let exchange = ObjectID(vhost: queue.vhost, name: "")
-                return state.act(on: exchange) { $0.open(.publish(to: $1, key: queue.name, at: $0.now)) }
+                return state.act(on: exchange) {
+                    $0.open(.publish(to: $1, key: queue.name, after: $0.publishedBodies, at: $0.now))
+                }
             }
-            return state.act(on: state.targetExchange) { $0.open(.publish(to: $1, key: "", at: $0.now)) }
+            return state.act(on: state.targetExchange) {
+                $0.open(.publish(to: $1, key: "", after: $0.publishedBodies, at: $0.now))
+            }
         })
 }
 
@@ -111,6 +115,13 @@ extension Mutation {
                 }
             },
             asksOnSideEffects: true,
+            willStart: { state in
+                let body = String(decoding: message.payload, as: UTF8.self)
+                state.publishedBodies = ([body] + state.publishedBodies.filter { $0 != body }).prefix(10).filter {
+                    !$0.isEmpty
+                }
+                return []
+            },
             perform: { context throws(EndpointError) in
                 .published(routed: try await context.endpoint.publish(message, vhost: id.vhost, exchange: id.name))
             })
@@ -156,13 +167,13 @@ extension Form {
         }
     }
 
-    /// Publishes one message.
-    static func publish(to exchange: ObjectID, key: String, at now: Duration) -> Form {
+    /// Publishes one message. `bodies` are the earlier ones, the newest first.
+    static func publish(to exchange: ObjectID, key: String, after bodies: [String] = [], at now: Duration) -> Form {
         Form(
             "Publish to \(exchange.name.isEmpty ? "the default exchange" : exchange.name)", verb: "Publish",
             fields: [
                 exchange.name.isEmpty ? .text("key", key).completing(.queues(in: exchange.vhost)) : .text("key", key),
-                .text("body"), .flag("persistent", true),
+                .lines("body", earlier: bodies), .flag("persistent", true),
                 .suggestion("content type", "text/plain").completing(.fixed(["application/json", "text/plain"])),
                 .text("headers").hint("name=value pairs with spaces between them"),
             ], at: now

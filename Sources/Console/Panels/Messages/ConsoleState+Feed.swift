@@ -3,7 +3,7 @@ import MessagesModel
 import Monitor
 import Terminal
 
-/// Beginning, following and ending a tail or the reading of a stream.
+/// Beginning, following and ending the reading of a queue, a tail or a stream.
 extension ConsoleState {
     var feed: MessageFeed? {
         get { self[MessagesPanel.self].feed }
@@ -13,10 +13,10 @@ extension ConsoleState {
     /// Whether the Messages panel shows one message instead of the list.
     var isMessageOpen: Bool { feed?.openAt != nil }
 
-    /// Replaces the reading and opens the Messages panel. The filter stays while the exchange or stream is the same.
+    /// Replaces the reading and opens the Messages panel. The filter stays while the object is the same.
     mutating func showReading(_ order: ReadOrder, _ ticket: Ticket) -> [Effect] {
         let filter = feed?.order.target == order.target ? feed?.log.filter : nil
-        feed = MessageFeed(order, ticket, filter: filter ?? MessageFilter())
+        feed = MessageFeed(order, ticket, filter: filter ?? MessageSelection(), at: now)
         return show(.messages)
     }
 
@@ -39,11 +39,12 @@ extension ConsoleState {
         return [.read(.stop(ticket))]
     }
 
-    /// Starts an ended reading again: a new tail, or a stream behind the latest message.
+    /// Starts an ended reading again: a new tail, a queue from its front, or a stream behind the latest message.
     mutating func readAgain() -> [Effect] {
         guard let old = feed else { return [] }
         switch old.order {
         case .tail(let order): return tail(order)
+        case .queue(let id, _): return askToBrowse(id)
         case .stream(let id, let start):
             let effects = read(id, from: old.offsets.map { .offset(min($0.latest, .max - 1) + 1) } ?? start)
             feed?.log = old.log
@@ -53,7 +54,7 @@ extension ConsoleState {
     }
 
     /// Filters the messages. A stream is read again from where it began, because older matches may be forgotten.
-    mutating func filterMessages(_ filter: MessageFilter) -> [Effect] {
+    mutating func filterMessages(_ filter: MessageSelection) -> [Effect] {
         guard let old = feed, filter != old.log.filter else { return [] }
         feed?.log.setFilter(filter)
         guard case .stream(let id, _) = old.order, let first = old.offsets?.first, old.log.kept < old.log.received
@@ -65,11 +66,18 @@ extension ConsoleState {
         switch news {
         case .arrived(let ticket, let messages, let status):
             if feed?.ticket == ticket, feed?.isActive == true { feed?.receive(messages, status) }
+        case .holds(let ticket, let status): if feed?.ticket == ticket { feed?.hold = status }
+        case .fetched(let ticket, let messages, let reason):
+            guard feed?.ticket == ticket else { return }
+            feed?.log.append(messages)
+            feed?.withoutAMQP = reason
+            feed?.phase = .stopped
         case .ended(let ticket, let reason):
             guard let ended = feed, ended.ticket == ticket, ended.isActive else { return }
             feed?.phase = .failed(reason)
             if panel != .messages {
-                status = StatusMessage(outcome: .failed, text: "The \(ended.title) ended: \(reason)")
+                status = StatusMessage(
+                    outcome: .failed, text: "The \(ended.isQueue ? "reading of " : "")\(ended.title) ended: \(reason)")
             }
         case .firstOffset(let stream, let result):
             guard self[StreamsPanel.self].firstOffset?.stream == stream else { return }
@@ -81,12 +89,18 @@ extension ConsoleState {
     /// After each event: prepares what the panel draws, and asks for more messages if they fit.
     mutating func settleReading() -> [Effect] {
         guard var settled = feed else { return [] }
+        let busyAt = self[QueuesPanel.self].move != nil ? now : panel == .messages ? inputAt : .zero
+        settled.touchedAt = max(settled.touchedAt, busyAt)
+        if settled.isHolding, now - settled.touchedAt >= MessageFeed.idleTime { return stopReading() }
         defer { feed = settled }
         if panel == .messages {
-            let layout = MessagesLayout(panelSize)
+            let layout = messagesLayout
+            if layout.groups == nil { settled.isInGroups = false }
             settled.log.top = layout.top(of: settled.log)
             if settled.openAt != nil || layout.preview != nil {
-                settled.settlePage(width: layout.pageWidth(isOpen: settled.openAt != nil, in: panelSize))
+                settled.settlePage(
+                    width: layout.pageWidth(isOpen: settled.openAt != nil, in: panelSize), utcOffset: settings.utcOffset
+                )
             }
             let last = max(0, (settled.page?.lines.count ?? 0) - layout.page.count)
             settled.openAt = settled.openAt.map { max(0, min($0, last)) }
@@ -99,13 +113,16 @@ extension ConsoleState {
     /// Runs the common actions on the messages; nil for those that mean the same as everywhere.
     mutating func performOnMessages(_ action: Action) -> [Effect]? {
         guard feed != nil else { return action == .back ? leaveMessages() : nil }
-        let layout = MessagesLayout(panelSize)
+        let layout = messagesLayout
         if let step = action.step {
             if let line = feed?.openAt {
                 feed?.openAt = line + step.lines(height: layout.page.count)
+            } else if feed?.isInGroups == true {
+                feed?.log.moveGroup(by: step.lines(height: layout.groups?.rows ?? 0))
             } else {
+                let follows = step == .last && feed?.isQueue == false
                 feed?.log.move(by: step.lines(height: layout.rows.count))
-                feed?.log.follows = step == .last
+                feed?.log.follows = follows
             }
             return []
         }
@@ -114,10 +131,11 @@ extension ConsoleState {
             feed?.log.follows = false
             feed?.openAt = 0
         case .back where isMessageOpen: feed?.openAt = nil
-        case .back where feed?.log.filter.text.isEmpty == false: return filterMessages(MessageFilter())
+        case .back where feed?.log.marks.isEmpty == false: feed?.log.clearMarks()
+        case .back where feed?.log.filter.isEmpty == false: return filterMessages(MessageSelection())
         case .back: return stopReading() + leaveMessages()
-        case .pause where !isMessageOpen && past.shownTime == nil && !monitor.isPaused: feed?.log.follows.toggle()
-
+        case .pause where feed?.isQueue == false && !isMessageOpen && past.shownTime == nil && !monitor.isPaused:
+            feed?.log.follows.toggle()
         default: return nil
         }
         return []

@@ -1,5 +1,7 @@
+import Foundation
 import ManagementModel
 import MessagesModel
+import Monitor
 import Synchronization
 
 /// What the console asks of the reading of messages. The ticket names the reading.
@@ -28,18 +30,24 @@ extension ConsoleEvent {
 enum ReadNews: Sendable {
     /// Messages have arrived, or the state of the tail has changed. The first one says that the reading has begun.
     case arrived(Ticket, [ReadMessage], TailStatus?)
+    /// What is held of a queue has changed.
+    case holds(Ticket, HoldStatus)
+    /// A queue was read through the management API, because AMQP has failed for this reason.
+    case fetched(Ticket, [ReadMessage], reason: String)
     /// The reading has ended without the user's order, or did not begin.
     case ended(Ticket, reason: String)
     /// The first offset of a stream; nil if the stream sent no message.
     case firstOffset(QueueID, Result<Int?, EndpointError>)
 }
 
-/// Runs the tail or the reading of a stream, one at a time. ``close()`` ends it.
+/// Runs the reading of a queue, a tail or a stream, one at a time. ``close()`` ends it.
 ///
 /// Messages are posted only after ``ReadCommand/more(_:)``. So they cannot pile up behind a blocked terminal.
 final class MessageFeedWorker: Worker {
     private struct Running {
         var ticket: Ticket
+        var source: any MessageSource
+        /// Ends when the source is closed.
         var task: Task<Void, Never>
     }
 
@@ -54,6 +62,9 @@ final class MessageFeedWorker: Worker {
     /// How often messages are passed on, and how many at once.
     private static let pace: Duration = .milliseconds(100)
     private static let batch = 200
+    private static let queueBatch = 2_000
+    /// Most messages that are read through the management API, in one answer.
+    private static let maxFetched = 100
     /// How many paces a stream has to send its first message.
     private static let patience = 50
 
@@ -85,13 +96,41 @@ final class MessageFeedWorker: Worker {
     /// Begins a reading, which goes on in the background. Throws if it did not begin.
     func begin(_ order: ReadOrder, _ ticket: Ticket, at endpoint: any Inspecting) async throws(EndpointError) {
         stop(upTo: ticket.number - 1)
+        // Messages that were held must be back before their queue is read again.
+        await contents.withLock { $0.running }.flatMap { $0.ticket.number < ticket.number ? $0 : nil }?.task.value
         let source = try await open(order, at: endpoint)
         let isWanted = contents.withLock { contents in
             guard ticket.number > contents.stopped else { return false }
-            contents.running = Running(ticket: ticket, task: Task { await run(source, ticket) })
+            contents.running = Running(ticket: ticket, source: source, task: Task { await run(source, ticket) })
             return true
         }
         if !isWanted { await source.close() }
+    }
+
+    /// Reads a queue, and returns the number of messages that have gone back to it once the reading has ended.
+    func browse(
+        _ id: QueueID, count: Int, _ ticket: Ticket, at endpoint: PollingClient.Endpoint
+    ) async throws(EndpointError) -> Int {
+        do throws(EndpointError) {
+            try await begin(.queue(id, count: count), ticket, at: endpoint)
+        } catch .notBegun(_, let reason) {
+            let fetched = try await endpoint.getMessages(
+                vhost: id.vhost, queue: id.name, count: min(count, Self.maxFetched), mode: .requeue,
+                truncate: ReadMessage.keptBytes)
+            let now = Int(Date().timeIntervalSince1970 * 1_000)
+            post(.read(.fetched(ticket, fetched.map { ReadMessage($0, receivedAt: now) }, reason: reason)))
+            return fetched.count
+        }
+        let running = running(ticket)
+        await running?.task.value
+        return running?.source.hold?.held ?? 0
+    }
+
+    /// What moves the messages that a reading holds; nil if another reading has replaced it.
+    func mover(of ticket: Ticket) -> (any MessageMoving)? { running(ticket)?.source as? any MessageMoving }
+
+    private func running(_ ticket: Ticket) -> Running? {
+        contents.withLock { $0.running?.ticket == ticket ? $0.running : nil }
     }
 
     private func open(_ order: ReadOrder, at endpoint: any Inspecting) async throws(EndpointError) -> any MessageSource
@@ -108,11 +147,18 @@ final class MessageFeedWorker: Worker {
     }
 
     private func run(_ source: any MessageSource, _ ticket: Ticket) async {
-        var status = source.tail
+        var (status, hold): (TailStatus?, HoldStatus?) = (source.tail, nil)
+        let batch = source.hold == nil ? Self.batch : Self.queueBatch
         post(.read(.arrived(ticket, [], status)))
         do throws(EndpointError) {
             while (try? await Task.sleep(for: Self.pace)) != nil {
-                let messages = try source.dequeue(atMost: contents.withLock { $0.asked == ticket } ? Self.batch : 0)
+                let messages = try source.dequeue(atMost: contents.withLock { $0.asked == ticket } ? batch : 0)
+                defer {
+                    if let now = source.hold, now != hold {
+                        hold = now
+                        post(.read(.holds(ticket, now)))
+                    }
+                }
                 guard !messages.isEmpty || source.tail != status else { continue }
                 if !messages.isEmpty { contents.withLock { if $0.asked == ticket { $0.asked = nil } } }
                 status = source.tail

@@ -5,32 +5,39 @@ import Terminal
 
 extension PanelID { static let messages = PanelID(MessagesPanel.self) }
 
-/// The messages of the tail or of the stream that is read.
+/// The one browser for the messages of a queue, a tail and a stream.
 struct MessagesPanel: Panel {
     static let title = PanelTitle(
-        name: "messages", tab: "Messages", summary: "the live tail of an exchange, or a stream's messages")
+        name: "messages", tab: "Messages", summary: "the messages of a queue, a stream or a tail")
     static let polls: Set<Resource> = [.list(.exchanges)]
     static let isPerVhost = false
     static let noTarget = "no message has arrived"
     static let actions = PanelActions(
-        both: [.filterMessages, .bodyFormat, .previousMessage, .nextMessage, .changeReading, .readAgain])
+        both: [
+            .switchToGroups, .groupBy, .markMessage, .markMessages, .filterMessages, .bodyFormat, .previousMessage,
+            .nextMessage,
+            .moveMessages, .dropMessages, .saveMessages, .editMessage, .copyBody, .changeReading, .readAgain,
+        ])
 
-    /// The tail or the stream that is shown.
+    /// The reading that is shown.
     var feed: MessageFeed?
 
     static func activity(_ state: ConsoleState) -> Activity? {
         guard let feed = state.feed, feed.isActive else { return nil }
+        // The key that stops is meant for a move that runs.
+        if feed.isQueue, state[QueuesPanel.self].move != nil { return nil }
+        let (name, stop) = (feed.order.target.name, state.keyName(of: .stopMove))
         let line =
-            "\(feed.isTail ? "tail of" : "stream") \(feed.order.target.name): "
-            + "\(Figures.exact(feed.log.received)) received  :messages shows it  "
-            + "\(state.keyName(of: .stopMove)) stops it"
-        // A tail that the user cannot see must not stay bound on its broker.
+            feed.isQueue
+            ? "holding \(Figures.exact(feed.hold?.held ?? 0)) of \(name)  :messages shows them  \(stop) puts them back"
+            : "\(feed.isTail ? "tail of" : "stream") \(name): \(Figures.exact(feed.log.received)) received  :messages shows it  \(stop) stops it"
+        // A tail that the user cannot see must not stay bound on its broker, nor messages be held there.
         return Activity(line: state.panel == .messages ? nil : line, onSwitch: .stops) { $0.stopReading() }
     }
 
     static func draw(_ state: ConsoleState, _ canvas: inout Canvas) { MessagesPanelView.draw(state, &canvas) }
 
-    /// The exchange or the stream, once a message is selected.
+    /// The queue, the exchange or the stream, once a message is selected.
     static func target(_ state: ConsoleState) -> ObjectRef? {
         state.feed.flatMap { $0.log.selected == nil ? nil : ObjectRef(.messages, $0.order.target) }
     }
@@ -52,14 +59,14 @@ extension Action {
 
     static let filterMessages = Action(
         name: "filter-messages", defaultKeys: ["/"], label: "filter",
-        description: "show only messages with a text, a key or a header",
+        description: "show only some: by text, key, header, reason or age",
         group: .list, needs: [.feed], footerRank: 2,
-        run: { state in state.open(.filterMessages(state.feed?.log.filter ?? MessageFilter(), at: state.now)) })
+        run: { state in state.open(.filterMessages(state.feed?.log.filter ?? MessageSelection(), at: state.now)) })
 
     static let bodyFormat = Action(
-        name: "body-format", defaultKeys: ["d", .tab], label: "JSON/text/hex",
+        name: "body-format", defaultKeys: ["d"], label: "JSON/text/hex",
         description: "decode the body in the next way: JSON, text, hex",
-        group: .list, needsSelection: true, needs: [.shownMessage], footerRank: 1,
+        group: .list, needsSelection: true, needs: [.shownMessage], footerRank: 3,
         run: { state in
             guard let page = state.feed?.page, let place = page.formats.firstIndex(of: page.format) else {
                 return []
@@ -82,20 +89,21 @@ extension Action {
 
     static let changeReading = Action(
         name: "change-reading", defaultKeys: ["c"], label: "change",
-        description: "tail with another key or limit, or read from another offset",
-        group: .list, needs: [.feed, .gateForTail], footerRank: 3,
+        description: "read with another key, limit, offset or count",
+        group: .list, needs: [.feed, .gateForReading], footerRank: 4,
         run: { state in
             switch state.feed?.order {
             case .tail(let order): state.open(.tail(order, at: state.now))
             case .stream(let id, _): state.open(.read(id, utcOffset: state.settings.utcOffset, at: state.now))
+            case .queue(let id, _): state.askToBrowse(id)
             case nil: []
             }
         })
 
     static let readAgain = Action(
         name: "read-again", defaultKeys: ["r"], label: "restart",
-        description: "start the tail again, or read on in the stream",
-        group: .list, needs: [.feed, .endedReading, .gateForTail], footerRank: 3,
+        description: "read the queue or the tail again, or on in the stream",
+        group: .list, needs: [.feed, .endedReading, .gateForReading], footerRank: 1,
         run: { $0.readAgain() })
 }
 
@@ -113,11 +121,13 @@ extension Precondition {
     fileprivate static let openMessage = Precondition { $0.isMessageOpen ? nil : "no message is open" }
 
     fileprivate static let shownMessage = Precondition { state in
-        MessagesLayout(state.panelSize).preview == nil ? openMessage.refusal(state) : nil
+        state.messagesLayout.preview == nil ? openMessage.refusal(state) : nil
     }
 
-    /// A tail declares a queue and bindings; reading a stream changes nothing.
-    fileprivate static let gateForTail = Precondition { $0.feed?.isTail == true ? $0.gate.refusal(at: $0.now) : nil }
+    /// A tail declares a queue and bindings, and a queue's messages are delivered; reading a stream changes nothing.
+    fileprivate static let gateForReading = Precondition { state in
+        if case .stream? = state.feed?.order { nil } else { state.gate.refusal(at: state.now) }
+    }
 
     fileprivate static let tailable = Precondition { state in
         guard let id = state.targetExchange else { return state.list.opened == nil ? nil : "open one exchange first" }

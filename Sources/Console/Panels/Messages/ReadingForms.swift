@@ -39,11 +39,10 @@ extension Form {
         }.overAMQP
     }
 
-    static func filterMessages(_ filter: MessageFilter, at now: Duration) -> Form {
-        let words = Field.text("show", filter.text).hint(MessageFilter.hint)
+    static func filterMessages(_ filter: MessageSelection, at now: Duration) -> Form {
+        let words = Field.text("show", filter.text).hint(MessageSelection.hint + " Empty shows all.")
         return .leading("Filter the messages", verb: "Filter", fields: [words], at: now) { fields throws(Problem) in
-            guard fields[0].text.utf8.count <= 200 else { throw Problem(0, "a filter has at most 200 bytes") }
-            let filter = MessageFilter(fields[0].text)
+            let filter = try selection(fields[0].text, field: 0)
             return { $0.filterMessages(filter) }
         }
     }

@@ -18,7 +18,7 @@ struct OverviewPanel: Panel {
 
     /// The actions on the selected row, each with the panels whose objects it takes.
     private static let rowActions: [(Action, [PanelID])] = [
-        (.purgeQueue, [.queues]), (.deleteQueue, [.queues]), (.getMessages, [.queues]), (.move, [.queues]),
+        (.purgeQueue, [.queues]), (.deleteQueue, [.queues]), (.browse, [.queues]), (.move, [.queues]),
         (.bind, [.queues, .exchanges]), (.publish, [.queues, .exchanges]), (.closeConnection, [.queues, .channels]),
         (.faultMenu, [.nodes]), (.restartNode, [.nodes]),
     ]

@@ -26,7 +26,7 @@ extension Action {
         description: "remove the queue's ready messages",
         group: .change, isDangerous: true, needsSelection: true, needs: purgeChecks.map(\.need), footerRank: 3,
         naming: .target,
-        run: { $0.askToChangeQueues("purge", purgeChecks, Mutation.purgeQueue) })
+        run: { $0.askToChangeQueues("purge", purgeChecks) { .purgeQueue($0, copy: $1) } })
 
     private static let deleteChecks: [QueueCheck] = [.addressable, .notExclusive, .notProtected, .hasMajority]
 
@@ -37,7 +37,7 @@ extension Action {
         naming: .target,
         run: { state in
             let effects = state.askToChangeQueues("delete", deleteChecks) {
-                .deleteQueue($0, ifEmpty: false, ifUnused: false)
+                .deleteQueue($0, ifEmpty: false, ifUnused: false, copy: $1)
             }
             guard let question = state.dialog as? BulkDialog else { return effects }
             return state.readSideEffects(of: .deleteQueues(question.mutations.map(\.target)))
@@ -45,19 +45,21 @@ extension Action {
 
     static let undo = Action(
         name: "undo", defaultKeys: ["u"], label: "undo",
-        description: "declare the last deleted queue again",
+        description: "bring back the last deleted queue, or a purge's copy",
         group: .change, isDangerous: true,
-        needs: [Precondition { $0.undoable.isEmpty ? "nothing to undo; only deleting one queue can be undone" : nil }],
+        needs: [
+            Precondition { $0.undoable.isEmpty ? "nothing to undo; no queue was deleted, or purged with a copy" : nil }
+        ],
         run: { $0.askUndo() })
 }
 
 extension ConsoleState {
     /// Asks before a change of the marked queues, or else of the selected one.
     fileprivate mutating func askToChangeQueues(
-        _ verb: String, _ checks: [QueueCheck], _ mutation: (QueueID) -> Mutation
+        _ verb: String, _ checks: [QueueCheck], _ mutation: (QueueID, QueueCopy?) -> Mutation
     ) -> [Effect] {
-        guard actsOnMarks else { return act(on: targetQueue) { $0.confirm(mutation($1)) } }
-        askBulk(verb, checks, mutation)
+        guard actsOnMarks else { return act(on: targetQueue) { $0.confirm(mutation($1, $0.copy(of: $1))) } }
+        askBulk(verb, checks) { mutation($0, nil) }
         return []
     }
 

@@ -18,6 +18,11 @@ extension Mutation {
             }, evidence: .queue(id, exists: true), creates: .queue(id))
     }
 
+    /// The purge whose confirmation offers to keep the messages in a copy.
+    static func purgeQueue(_ id: QueueID, copy: QueueCopy?) -> Mutation {
+        purgeQueue(id).offering(copy) { $0.purge(inPlaceOf: $1) }
+    }
+
     /// Removes a queue's ready messages.
     static func purgeQueue(_ id: QueueID) -> Mutation {
         Mutation(
@@ -33,7 +38,7 @@ extension Mutation {
     }
 
     /// Deletes a queue with its messages; with a condition only if it is empty or unused.
-    static func deleteQueue(_ id: QueueID, ifEmpty: Bool, ifUnused: Bool) -> Mutation {
+    static func deleteQueue(_ id: QueueID, ifEmpty: Bool, ifUnused: Bool, copy: QueueCopy? = nil) -> Mutation {
         Mutation(
             words: Words(verb: "delete", inProgress: "Deleting", noun: "queue", title: id.name),
             target: id,
@@ -46,10 +51,10 @@ extension Mutation {
             },
             options: [
                 Option(label: "only if it is empty", isOn: ifEmpty) {
-                    deleteQueue(id, ifEmpty: !ifEmpty, ifUnused: ifUnused)
+                    deleteQueue(id, ifEmpty: !ifEmpty, ifUnused: ifUnused, copy: copy)
                 },
                 Option(label: "only if it has no consumers", isOn: ifUnused) {
-                    deleteQueue(id, ifEmpty: ifEmpty, ifUnused: !ifUnused)
+                    deleteQueue(id, ifEmpty: ifEmpty, ifUnused: !ifUnused, copy: copy)
                 },
             ],
             perform: { context throws(EndpointError) in
@@ -57,7 +62,8 @@ extension Mutation {
                     vhost: id.vhost, name: id.name, ifEmpty: ifEmpty, ifUnused: ifUnused)
                 return .accepted
             },
-            evidence: .queue(id, exists: false), removes: .queue(id))
+            evidence: .queue(id, exists: false), removes: .queue(id)
+        ).offering(ifEmpty || ifUnused ? nil : copy) { $0.delete(inPlaceOf: $1) }
     }
 }
 

@@ -15,8 +15,8 @@ struct QueuesPanel: Panel {
     static let noTarget = "no queue is selected"
     static let paneStarts = QueuePane.allCases.map(\.firstLine)
     static let actions = PanelActions(
-        both: [.purgeQueue, .deleteQueue, .undo, .getMessages, .move, .bind, .publish],
-        list: [.mark, .markRange, .markAll, .invertMarks, .declareQueue],
+        both: [.purgeQueue, .deleteQueue, .undo, .browse, .move, .bind, .publish],
+        list: [.mark, .markRange, .markAll, .invertMarks, .declareQueue, .copies],
         detail: [.unbind, .addReplica, .removeReplica, .transferLeader])
 
     static let listing: Listing? = Listing(

@@ -71,7 +71,7 @@ extension ObjectRef {
 }
 
 extension Action {
-    /// In the Queues panel it stands in for ``getMessages`` on a stream.
+    /// In the Queues panel it stands in for ``browse`` on a stream.
     static let readStream = Action(
         name: "read", defaultKeys: ["m"], label: "read",
         description: "read the stream from an offset or a time; takes nothing out",

@@ -1,0 +1,95 @@
+import AMQP
+import AMQPClient
+import ManagementModel
+import MessagesModel
+import TestSupport
+import Testing
+
+@testable import Messages
+
+private let old = QueueID(vhost: "/", name: "old")
+
+extension ConnectedBroker {
+    fileprivate func hold(_ count: Int) async throws -> (hold: QueueHold, messages: [ReadMessage]) {
+        let hold = try #require(try await mover.begin(.queue(old, count: count), at: endpoint) as? QueueHold)
+        var messages: [ReadMessage] = []
+        try await eventually("the end of the reading") {
+            messages += try hold.dequeue(atMost: .max)
+            return hold.hold?.isReading == false ? true : nil
+        }
+        return (hold, messages)
+    }
+
+    fileprivate func publish(bodies: [[UInt8]]) async throws {
+        let template = PublishTemplate(routingKey: "old")
+        channel.onLoop { channel in for body in bodies { body.withUnsafeBytes { channel.publish(template, body: $0) } }
+        }
+        _ = try await ready("old")
+    }
+}
+
+@Suite("Holding the messages of a queue")
+struct HoldTests {
+    @Test("no more are held than were asked for, and all go back to their places", arguments: [false, true])
+    func bounded(isAutoDelete: Bool) async throws {
+        try await withConnectedBroker { broker in
+            try await broker.channel.call(QueueDeclare(queue: "old", autoDelete: isAutoDelete))
+            try await broker.publish(500, to: "old")
+            let (hold, messages) = try await broker.hold(300)
+            #expect(messages.map(\.body) == (0..<300).map { Array("m\($0)".utf8) })
+            #expect(hold.hold?.held == 300 && hold.hold?.waiting == 200)
+            await hold.close()
+            #expect(try await broker.drain("old").map(\.body) == (0..<500).map { "m\($0)" })
+        }
+    }
+
+    @Test("large bodies end the reading at its limit of bytes, also behind small ones", arguments: [0, 32])
+    func bytes(small: Int) async throws {
+        try await withConnectedBroker { broker in
+            try await broker.declare("old")
+            try await broker.publish(small, to: "old")
+            try await broker.publish(bodies: Array(repeating: Array(repeating: 1, count: 4 << 20), count: 20))
+            let (hold, messages) = try await broker.hold(100)
+            #expect(messages.count == small + 16 && !messages.contains(where: \.isCut))
+            await hold.close()
+        }
+    }
+
+    @Test("of equal messages exactly the chosen ones go, beside a consumer, and none goes twice")
+    func exactly() async throws {
+        try await withConnectedBroker { broker in
+            for queue in ["old", "new"] { try await broker.declare(queue) }
+            try await broker.publish(bodies: ["same", "a", "same", "b", "same", "c", "same"].map { Array($0.utf8) })
+            let (hold, messages) = try await broker.hold(6)
+            #expect(try await broker.drain("old").map(\.body) == ["same"])
+            let move = MoveOrder(from: old, source: .listed([messages[2], messages[5]]), to: .queue("new"))
+            let drop = MoveOrder(from: old, source: .listed([messages[0]]), to: .nowhere)
+            #expect(try await hold.move(move, at: broker.endpoint) { _ in }.gone == [3, 6])
+            #expect(try await hold.move(drop, at: broker.endpoint) { _ in }.gone == [1])
+            let refusal = EndpointError.notBegun(
+                "the move", reason: "the messages are no longer held; read the queue again")
+            await #expect(throws: refusal) { try await hold.move(move, at: broker.endpoint) { _ in } }
+            await hold.close()
+            #expect(try await broker.drain("new").map(\.body) == ["same", "c"])
+            #expect(try await broker.drain("old").map(\.body) == ["a", "b", "same"])
+        }
+    }
+
+    @Test("a held message counts towards the limit of its own queue, and stays if its target is full")
+    func full() async throws {
+        try await withConnectedBroker { broker in
+            try await broker.declare("old", ["x-max-length": .int32(3)])
+            try await broker.publish(3, to: "old")
+            let (hold, messages) = try await broker.hold(3)
+            var edit = MoveOrder(
+                from: old, source: .listed([messages[1]]), to: .queue("old"), keeps: true, body: Array("new".utf8))
+            #expect(
+                try await hold.move(edit, at: broker.endpoint) { _ in }.problem
+                    == "old is full: its limit is 3 messages")
+            edit.keeps = false
+            #expect(try await hold.move(edit, at: broker.endpoint) { _ in }.moved == 1)
+            await hold.close()
+            #expect(try await broker.drain("old").map(\.body) == ["m0", "m2", "new"])
+        }
+    }
+}
