@@ -265,7 +265,7 @@ func probe() throws {
         return
     }
     _ = state.update(.reread(ticket, .success(.startingProbe)), at: state.now)
-    #expect(state.lines.contains { $0.contains("One quorum queue of this name is declared") })
+    #expect(state.lines.contains { $0.contains("Through each named node a quorum queue is declared") })
     #expect(state.press([.tab, .enter]) == [.perform(.startProbe(probeName))])
     var running = Fixture.monitor()
     running.probe = ProbeReading(probeName, at: 60_000)

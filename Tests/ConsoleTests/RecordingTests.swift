@@ -117,7 +117,7 @@ private func watched() throws -> ConsoleState {
     func report() throws {
         try record()
         let report = try Recording(path: path).report(utcOffset: .zero)
-        for part in ["| 00:01:15.0 |", "no longer: memory alarm", "| Messages ready |", "Not counted: no probe ran."] {
+        for part in ["| 00:01:15.0 |", "ended: memory alarm", "| Messages ready |", "Not counted: no probe ran."] {
             #expect(report.contains(part), "\(report)")
         }
     }

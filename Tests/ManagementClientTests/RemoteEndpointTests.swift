@@ -78,6 +78,24 @@ import Testing
         }
     }
 
+    @Test("without statistics a queue stays listed that RabbitMQ 4.3.6 leaves out of the counts while its node is down")
+    func queueOfDeadNode() async throws {
+        try await withEndpoint({ request in
+            let up = #"{"name": "up", "vhost": "/", "messages": 1}"#
+            if request.line == "GET /api/overview" {
+                return .json(#"{"product_name": "RabbitMQ", "rabbitmq_version": "4.3.6", "disable_stats": true}"#)
+            }
+            guard request.line.hasPrefix("GET /api/queues") else { return .json("[]") }
+            let page = request.line.contains("enable_queue_totals") ? [up] : [up, #"{"name": "down", "vhost": "/"}"#]
+            return .json(
+                #"{"items": [\#(page.joined(separator: ","))], "page": 1, "page_size": 500, "page_count": 1, "filtered_count": \#(page.count), "total_count": \#(page.count)}"#
+            )
+        }) { endpoint, _ in
+            _ = try await endpoint.overview()
+            #expect(try await endpoint.queues(QueuePageRequest()).items.map(\.name) == ["up", "down"])
+        }
+    }
+
     @Test("a vhost that RabbitMQ 4.3 lists without a name, while another client deletes it, is left out")
     func vhostBeingDeleted() async throws {
         try await withEndpoint({ request in

@@ -106,7 +106,36 @@ func calmPace() {
     #expect(Set(asked.compactMap(\.queue)) == Set(queues))
 }
 
-@Test("while lists hang only the nodes are requested, and a list that was in flight is suspect afterwards")
+@Test("behind a load balancer a late question about members is followed by others, one a second")
+func lateQuestion() {
+    var watch = NodeWatch(endpoints: 1)
+    for name in names { _ = watch.see(name, at: 0) }
+    let situation = NodeWatch.Situation(
+        evidence: evidence([]), queues: [QueueID(vhost: "/", name: "q")], leaderless: [], endpoint: 0)
+    var (now, times) = (Duration.zero, [Duration]())
+    while now < .seconds(8) {
+        let (questions, wake) = watch.plan(situation, at: now)
+        (times, now) = (times + questions.filter { $0.kind == .members }.map { _ in now }, wake)
+    }
+    #expect(times == [0, 1, 2, 3].map(Duration.seconds))
+}
+
+@Test("a queue that is deleted while a node is away has not lost its leader")
+func deletedInOutage() {
+    var (log, queue) = (LeadershipLog(), QueueInfo(vhost: "/", name: "q"))
+    (queue.type, queue.leader, queue.members, queue.online) = ("quorum", "a", names, names)
+    log.see(judged: names.map { ClusterNode(name: $0, state: $0 == "c" ? .silent : .running) }, .init(from: 0, to: 1))
+    log.learn([queue], watched: [queue.id], .init(from: 0, to: 1))
+    let members = names.map { name in
+        var member = ReplicaStatus(node: name)
+        member.state = name == "c" ? "unknown" : "noproc"
+        return member
+    }
+    for time in [2.0, 3] { log.see(members, of: queue.id, .init(from: time, to: time)) }
+    #expect(log[queue.id]?.leader == "a" && log.timeline(at: .seconds(1), wallClock: 0, probe: nil).events.isEmpty)
+}
+
+@Test("while lists hang only the nodes are requested, and a list that RabbitMQ caches is suspect afterwards")
 func heldLists() throws {
     let list = Resource.list(PolledList("connections", isCachedByBroker: true) { _, _ in 0 })
     var poller = Poller(endpoints: 1, visible: [.nodes, list])

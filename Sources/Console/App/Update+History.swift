@@ -52,8 +52,9 @@ extension ConsoleState {
 
     private mutating func stand(at state: MonitorState) {
         playback = playback.map { Playback(position: state.time, speed: $0.speed, isPlaying: false) }
-        let keys = "\(keyName(of: .past)) earlier, \(keyName(of: .future)) later, \(keyName(of: .pause))"
-        status = .note(past.shownTime == nil ? "Live again" : keys + (playback == nil ? " live" : " play"))
+        let keys = "The key \(keyName(of: .past)) goes back and \(keyName(of: .future)) goes on; \(keyName(of: .pause))"
+        status = .note(
+            past.shownTime == nil ? "Live again" : keys + (playback == nil ? " returns to live data" : " plays"))
         show(state)
     }
 

@@ -5,7 +5,7 @@ import Monitor
 import Terminal
 
 extension Recording {
-    /// The incident as Markdown: timeline, outages, messages, peaks, and what was not measured.
+    /// The incident as Markdown: outages, messages, timeline, peaks, and what was not measured.
     /// - Parameter utcOffset: How far the reader's clock is ahead of UTC.
     public func report(utcOffset: Duration) -> String {
         Report(recording: self, offset: utcOffset, last: past.state(at: past.moments.count - 1)).text
@@ -24,14 +24,16 @@ private struct Report {
         let end = last.wallClock + last.time / .seconds(1)
         let day = Date(timeIntervalSince1970: start + offset / .seconds(1)).formatted(.iso8601.year().month().day())
         let zone = offset == .zero ? "UTC" : "UTC\(offset < .zero ? "" : "+")\((offset / .seconds(3_600)).formatted())"
-        let timeline = recording.events.sorted { $0.time < $1.time }.map { [clock($0.time), $0.subject, $0.text] }
+        let timeline = recording.events.filter { !$0.subject.hasPrefix(ProbeReading.prefix) }.sorted {
+            $0.time < $1.time
+        }.map { [clock($0.time), $0.subject, $0.text] }
         return [
             "# Incident on \(escaped(recording.broker))",
             "\(escaped(last.capabilities?.title ?? "")), \(day), \(clock(start)) to \(clock(end)) \(zone).",
-            "## Timeline", table(["Time", "Subject", "What happened"], timeline),
             "## Nodes", table(["Node", "State", "From", "For"], nodes),
-            "## Queues", table(["Queue", "Failure", "Without a leader", "Without confirms"], queues),
+            "## Queues", table(["Queue", "Failure", "Without a leader or node", "Without confirms"], queues),
             "## Messages", messages,
+            "## Timeline", table(["Time", "Subject", "What happened"], timeline),
             "## Peaks", table(["Figure", "Peak", "At"], peaks),
             "## Not measured", gaps.map { "- " + $0 }.joined(separator: "\n"),
         ].joined(separator: "\n\n")
@@ -62,9 +64,16 @@ private struct Report {
                 if node.state != .running { spells.append((node, time, nil)) }
             }
         }
-        return spells.map { node, from, to in
+        // A node that thaws is apart from the others for a moment.
+        return spells.filter { $0.node.state != .starting || ($0.to ?? last.time) - $0.from >= .seconds(1) }.map {
+            node, from, to in
             let length = FailoverWords.span(((to ?? last.time) - from) / .milliseconds(1))
-            return [node.name, node.state.rawValue, clock(from), length + (to == nil ? ", to the end" : "")]
+            let doubt = both(node.since, node.notBefore).map { $0 - $1 }.flatMap {
+                $0 > 3_000 ? ", and up to \(FailoverWords.span($0)) before" : nil
+            }
+            return [
+                node.name, node.state.rawValue, clock(from), length + (to == nil ? ", to the end" : "") + (doubt ?? ""),
+            ]
         }
     }
 
@@ -79,7 +88,10 @@ private struct Report {
                 moments.firstIndex { $0.timeline.now >= loss.at } ?? 0)
             let timeline = FailoverTimeline(recording.past.state(at: place).recording, width: 1, loss: loss)
             let failure = "\(clock(last.recording.wallClock(at: loss.at))) \(loss.cause.subject) \(loss.verb(nil))"
-            return timeline.queues.filter { $0.leaderlessTime != nil || $0.outage.gap != nil || $0.wasDown }.map {
+            // The outages of the probe's queues are measured, and stand with its messages.
+            return timeline.queues.filter { !$0.id.name.hasPrefix(ProbeReading.prefix) }.filter {
+                $0.leaderlessTime != nil || $0.outage.gap != nil || $0.wasDown
+            }.map {
                 queue in
                 let down = FailoverWords.downTime(queue, precision: timeline.precision)
                 return [

@@ -60,6 +60,10 @@ extension MonitorCore {
             record(at: now) { $0.see(members, of: id, poll) }
         case .terms(let terms): leadershipLog.see(terms: terms, poll)
         case .depths(let entries): keep(depths: entries, at: now)
+        case .failed(.notFound?):
+            guard let id = question.queue else { return }
+            let watched = leadershipLog.leaderships.map(\.id)
+            record(at: now) { $0.see([], asked: [id], among: watched, poll) }
         case .failed: break
         }
     }
@@ -113,5 +117,5 @@ extension MonitorCore {
 
 extension EndpointError {
     static let repeatedAnswer = refused(
-        "a new list", reason: "after a node was silent, RabbitMQ repeats an old answer for some minutes")
+        "a new list", reason: "after a node was silent, RabbitMQ may repeat an old answer for some minutes")
 }

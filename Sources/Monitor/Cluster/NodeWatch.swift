@@ -5,7 +5,8 @@ import ManagementModel
 /// - Every node gets a heartbeat each second: at its own URL, or else at the address that its listener gives.
 /// - In calm, one node a second is asked for the members of one quorum queue. It is the only question with a login.
 /// - After a change, or while such an answer is late, every node is asked, and Raft's terms show the elections.
-/// - One question of each kind to each node is in flight at most.
+/// - One question of each kind to each node is in flight at most. Behind a load balancer a late question about members may
+///   have gone to the silent node itself, so another one follows each second.
 struct NodeWatch: Sendable {
     /// One question, to the endpoint with this index.
     struct Question: Hashable, Sendable {
@@ -20,6 +21,8 @@ struct NodeWatch: Sendable {
 
         let kind: Kind
         let endpoint: Int
+        /// Above 0 for a question beside a late one of the same kind.
+        var extra = 0
         var queue: QueueID?
         var nodes: [String] = []
     }
@@ -47,8 +50,9 @@ struct NodeWatch: Sendable {
     private struct Lane: Hashable, Sendable {
         let kind: Question.Kind
         let endpoint: Int
+        let extra: Int
 
-        init(_ question: Question) { (kind, endpoint) = (question.kind, question.endpoint) }
+        init(_ question: Question) { (kind, endpoint, extra) = (question.kind, question.endpoint, question.extra) }
     }
 
     private struct Slot: Sendable {
@@ -73,6 +77,8 @@ struct NodeWatch: Sendable {
     private static let alertTime = Duration.seconds(20)
     /// The pause after a question that a node cannot answer, and between two questions for the node behind a URL.
     private static let longPause = Duration.seconds(60)
+
+    private static let maxExtra = 3
 
     private var sites: [Site]
     private var slots: [Lane: Slot] = [:]
@@ -168,11 +174,23 @@ struct NodeWatch: Sendable {
                 wake = min(wake, last + Self.interval)
                 break
             }
-            guard let queue = nextQueue(situation) else { break }
+            guard let queue = nextQueue(situation, isElecting: isElecting) else { break }
             let question = Question(kind: .members, endpoint: index, queue: queue)
             guard ask(question, every: isElecting || sinceChange < Self.interval ? Self.shortInterval : Self.interval)
             else { continue }
             (membersAskedAt, queuesAskedAt[queue]) = (now, now)
+        }
+        if isLate, let index = sites.firstIndex(where: \.isShared) ?? (sites.count == 1 ? 0 : nil),
+            let last = membersAskedAt,
+            let queue = nextQueue(situation, isElecting: isElecting)
+        {
+            let isAsked =
+                now >= last + Self.interval
+                && (1...Self.maxExtra).contains {
+                    ask(Question(kind: .members, endpoint: index, extra: $0, queue: queue), every: Self.interval)
+                }
+            if isAsked { (membersAskedAt, queuesAskedAt[queue]) = (now, now) }
+            if now < last + Self.interval { wake = min(wake, last + Self.interval) }
         }
         if let last = membersAskedAt, slots.contains(where: { $0.key.kind == .members && $0.value.isOpen }), !isLate {
             wake = min(wake, max(now + Self.shortInterval, last + Self.lateAfter))
@@ -208,9 +226,9 @@ struct NodeWatch: Sendable {
         slots[Lane(Question(kind: kind, endpoint: endpoint))]?.askedAt ?? .seconds(-1)
     }
 
-    /// The queue that has waited longest, among those without a leader if there are any.
-    private func nextQueue(_ situation: Situation) -> QueueID? {
-        (situation.leaderless.isEmpty ? situation.queues : situation.leaderless).min {
+    /// The queue that has waited longest, during an election among those without a leader.
+    private func nextQueue(_ situation: Situation, isElecting: Bool) -> QueueID? {
+        (isElecting ? situation.leaderless : situation.queues).min {
             queuesAskedAt[$0] ?? .seconds(-1) < queuesAskedAt[$1] ?? .seconds(-1)
         }
     }

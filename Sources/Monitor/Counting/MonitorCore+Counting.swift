@@ -45,7 +45,9 @@ extension MonitorCore {
             let due = counting.list.dueRows(onScreen: focus.rows, isPaused: poller.isPaused)
             if !due.isEmpty { actions += poller.askOnce(.rows, .rows(due), at: now) }
         }
-        if capabilities.keepsHistory, focus.chart != askedChart, !poller.isPaused, !poller.isAsking(.keptSamples) {
+        if capabilities.keepsHistory, focus.chart != askedChart, !poller.isPaused, !poller.care.recounts,
+            !poller.isAsking(.keptSamples)
+        {
             askedChart = focus.chart
             if let chart = focus.chart { actions += poller.askOnce(.keptSamples, .keptSamples(of: chart), at: now) }
         }

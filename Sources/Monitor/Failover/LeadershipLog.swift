@@ -168,6 +168,9 @@ struct LeadershipLog: Sendable {
         guard let known = queues.first(where: { $0.queue.id == id }), poll.from >= known.at, !members.isEmpty else {
             return
         }
+        // A queue that is being deleted has stopped all its members on nodes that run. That is no loss of a leader.
+        let running = members.filter { member in nodes.contains { $0.name == member.node && $0.state == .running } }
+        if running.count > 1, running.allSatisfy({ NodeSignal.Reach($0) == .stopped }) { return }
         var queue = known.queue
         queue.apply(members)
         if let term = queue.term { see(terms: [id: term], poll) }

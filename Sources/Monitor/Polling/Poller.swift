@@ -69,8 +69,6 @@ struct Poller: Sendable {
         /// Due at once: at the start, after a manual refresh, or because the request changed.
         var isForced = true
         var notBefore: Duration = .zero
-        /// Until when the broker may repeat an old answer; set while its request hangs.
-        var suspectUntil: Duration?
     }
 
     let endpointCount: Int
@@ -90,6 +88,8 @@ struct Poller: Sendable {
 
     private(set) var care = Care()
     private var heldSince = Duration.zero
+    /// Until when the broker may repeat a list that has hung, whoever has asked for it.
+    private var suspectUntil = Duration.zero
 
     /// The lists that panels have shown so far, by name.
     private var lists: [Resource] = []
@@ -184,16 +184,11 @@ struct Poller: Sendable {
     mutating func take(_ new: Care, endpoint other: Int?, at now: Duration) -> [Action] {
         guard new != care || other != nil else { return [] }
         if new.hasLeaders != care.hasLeaders { reset(.leadership) }
-        if new.holdsLists, !care.holdsLists {
-            heldSince = now
-            for resource in lists where resource.isCachedByBroker && self[resource].inFlight != nil {
-                self[resource].suspectUntil = .zero
-            }
-        }
+        if new.holdsLists, !care.holdsLists { heldSince = now }
         if care.holdsLists, !new.holdsLists {
+            // RabbitMQ keeps an answer five times as long as it took (`management_db_cache_multiplier`).
+            suspectUntil = max(suspectUntil, now + (now - heldSince) * 6)
             for resource in resources {
-                // RabbitMQ keeps an answer five times as long as it took (`management_db_cache_multiplier`).
-                if self[resource].suspectUntil == .zero { self[resource].suspectUntil = now + (now - heldSince) * 6 }
                 (self[resource].failures, self[resource].error, self[resource].notBefore) = (0, nil, .zero)
             }
             forceAll()
@@ -213,7 +208,7 @@ struct Poller: Sendable {
 
     /// The resource of a request in flight whose answer may be an old one.
     func suspect(_ id: Int, at now: Duration) -> Resource? {
-        lists.first { self[$0].inFlight?.id == id && self[$0].suspectUntil ?? .zero > now }
+        lists.first { self[$0].inFlight?.id == id && $0.isCachedByBroker && suspectUntil > now }
     }
 
     /// Sends a query once, and not again if it fails.

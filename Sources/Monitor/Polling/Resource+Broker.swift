@@ -52,8 +52,11 @@ extension Resource {
     /// The selected queue with its consumers.
     static let queue: Resource = Resource("queue", sample: \.queue.erased, demand: .whileSelected) { poller in
         guard let id = poller.selected else { return nil }
-        return Query(id) { call throws(EndpointError) in
-            try await call.endpoint.queue(vhost: id.vhost, name: id.name)
+        let recounts = poller.care.recounts
+        return Query(id) { call throws(EndpointError) -> QueueInfo in
+            var queue = try await call.endpoint.queue(vhost: id.vhost, name: id.name)
+            if recounts { queue.recount(by: try await call.endpoint.listedQueue(id, withStatistics: false)) }
+            return queue
         } keep: { core, answer, now in
             var queue: QueueInfo = answer
             // RabbitMQ 4.3 still reports a classic queue as running after its node went down.
@@ -115,11 +118,17 @@ extension Page<QueueInfo> {
         var (plain, page) = (request, self)
         plain.withStatistics = false
         let totals = Dictionary(try await endpoint.queues(plain).items.map { ($0.id, $0) }) { $1 }
-        for (place, queue) in items.enumerated() where queue.type == "quorum" {
-            guard let own = totals[queue.id], own.messages != nil else { continue }
-            (page.items[place].messages, page.items[place].messagesReady) = (own.messages, own.messagesReady)
-            page.items[place].messagesUnacknowledged = own.messagesUnacknowledged
-        }
+        for (place, queue) in items.enumerated() { page.items[place].recount(by: totals[queue.id]) }
         return page
+    }
+}
+
+extension QueueInfo {
+    /// A quorum queue takes the counts of its row in the list without statistics.
+    fileprivate mutating func recount(by own: QueueInfo?) {
+        guard type == "quorum", let own, own.messages != nil else { return }
+        (messages, messagesReady, messagesUnacknowledged) = (
+            own.messages, own.messagesReady, own.messagesUnacknowledged
+        )
     }
 }

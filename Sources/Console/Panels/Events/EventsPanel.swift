@@ -94,6 +94,7 @@ struct EventsPanel: Panel {
         var detail = ObjectDetail()
         detail.add("when", ListedEvent(event: event, offset: state.settings.utcOffset).time)
         detail.add(event.kind.rawValue, event.subject, event.level.role)
+        detail.add("what", event.text)
         detail.add(state.keyName(of: .open), "shows the console at that moment")
         return detail
     }
@@ -157,7 +158,14 @@ struct EventsPanel: Panel {
                 note(.init(object: .node(node.name), kind: alarm), .alarm, node.name, "\(alarm) alarm")
             }
         }
+        // A list that has hung shows queues as down when their node is back already.
+        let isListOld =
+            monitor.cluster.isAsked
+            && monitor.clusterNodes.contains {
+                $0.since ?? 0 > monitor.time / .milliseconds(1) - 10_000 && $0.state == .running
+            }
         for item in items where item.opens.panel != .nodes {
+            if isListOld, item.brief.hasPrefix("unavailable"), problems[Problem.Key(item)] == nil { continue }
             note(Problem.Key(item), .problem, item.name, item.brief, isCritical: item.role == .critical)
         }
         var news = present.filter { problems[$0.key] == nil }.map(\.event)
@@ -175,8 +183,12 @@ struct EventsPanel: Panel {
             }
             var end = problem.event
             (end.time, end.level) = (monitor.wallClock + goneAt / .seconds(1), .good)
-            end.text = "no longer: " + end.text
-            news.append(end)
+            end.text = "ended: " + end.text
+            // A problem that another one of its object has replaced has not ended well.
+            let isReplaced =
+                problem.event.kind == .problem
+                && present.contains { $0.event.kind == .problem && $0.key.object == key.object }
+            if !isReplaced { news.append(end) }
         }
         add(Array(news.prefix(Self.maxAtOnce)))
         guard news.count > Self.maxAtOnce else { return }
@@ -200,7 +212,9 @@ private let eventColumns: [Column<ListedEvent>] = [
     .text("KIND", 7, 2, "node, leader, alarm, problem, action or console", \.event.kind.rawValue).field("kind").styled(
         .dim),
     .text("SUBJECT", 20, 1, "the node, queue or other object", \.event.subject).field("subject"),
-    .name("EVENT", 30, "what happened", \.event.text).field("name", "what happened"),
+    .name("EVENT", 30, "what happened", \.event.text).field("name", "what happened").drawn {
+        TextWidth.cutEnd($0.event.text, $1)
+    },
 ]
 
 extension LoggedEvent.Level {

@@ -80,18 +80,27 @@ enum ClusterStrip {
     }
 
     private static func drawEvidence(_ cluster: Cluster, _ state: ConsoleState, _ canvas: inout Canvas) {
-        let names = state.nodeNames
-        for (row, node) in cluster.nodes.enumerated() {
-            let isAsked = cluster.heartbeat(of: node.name) != nil
-            let usual = isAsked ? "answers" : "is known only from the others; name its URL to ask it"
-            let text = "\(state.brief(node)): it \(node.evidence.isEmpty ? usual : node.evidence)"
-            put(names.fit(text, 0), node.state.role, 0, row, &canvas)
+        let troubled = cluster.nodes.filter { !$0.evidence.isEmpty || $0.state != .running }
+        var texts: [Phrase] = troubled.map {
+            ("\(state.brief($0))" + ($0.evidence.isEmpty ? "." : ": it \($0.evidence)."), $0.state.role)
         }
-        canvas.draw(in: Rect(column: 0, row: canvas.size.rows - 2, columns: canvas.size.columns, rows: 2)) { canvas in
-            if let note = state.heldListsNote { return FailoverView.put(note, .warning, &canvas) }
-            guard !state.monitor.hasMemberReports else { return }
-            FailoverView.put(
-                "No quorum queue reports its members, so a partition takes a minute to show.", .dim, &canvas)
+        if let note = state.heldListsNote { texts.append((note, .warning)) }
+        for (isAsked, words) in [
+            (true, "Answering us: "), (false, "Known only from the others, because no URL names them: "),
+        ] {
+            let names = cluster.nodes.filter {
+                !troubled.contains($0) && (cluster.heartbeat(of: $0.name) != nil) == isAsked
+            }.map(\.name)
+            if !names.isEmpty { texts.append((words + names.joined(separator: ", ") + ".", isAsked ? .good : .dim)) }
+        }
+        if !state.monitor.hasMemberReports {
+            texts.append(("No quorum queue reports its members, so a partition takes a minute to show.", .dim))
+        }
+        var row = 0
+        for (text, role) in texts where row < canvas.size.rows {
+            let words = RowWords(text: state.nodeNames.fit(text, 0), role: role)
+            words.draw(in: Rect(canvas.size).below(row), &canvas)
+            row += words.lines(width: canvas.size.columns, limit: canvas.size.rows).count
         }
     }
 
@@ -112,7 +121,7 @@ enum ClusterStrip {
         for place in stride(from: 0, to: count - 8, by: 20) {
             canvas.put(state.clock(state.monitor.wallClock + time(place) / 1_000), .dim, column: label + place, row: 0)
         }
-        canvas.put("OUTAGE", .header, endingAt: size.columns, row: 0)
+        canvas.put("LONGEST", .header, endingAt: size.columns, row: 0)
         for (row, node) in zip(1..., probe.nodes) {
             canvas.put(TextWidth.cutMiddle(names.fit(node.name, 0), label - 1), .text, column: 0, row: row)
             for place in 0..<count where time(place + 1) > probe.start {

@@ -15,7 +15,8 @@ extension FailoverView {
         var text = "Confirms of \(watched == rows.count ? "\(watched)" : "\(watched) of \(rows.count)") queues"
         if watched == 1, rows.count == 1 { text = "Confirms" }
         if isPolled, !measures {
-            text = "leaders, polled every \(FailoverWords.span(timeline.precision)); confirms are not measured here"
+            text = "leaders, polled every \(FailoverWords.span(timeline.precision))"
+            if state.monitor.probe == nil { text += "; confirms are not measured here" }
         }
         if isPolled, !measures, state.monitor.probe?.hasEnded != false, state.refusal(of: .probe) == nil {
             text = "confirms are not measured; \(state.keyName(of: .probe)) starts a probe"

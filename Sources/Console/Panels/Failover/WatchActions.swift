@@ -75,7 +75,7 @@ extension Mutation {
 extension BlastRadius {
     static let startingProbe = BlastRadius { _ in
         [
-            "One quorum queue of this name is declared through each node. Ten small persistent messages a second go "
+            "Through each named node a quorum queue is declared: this name and a number. Ten small persistent messages a second go "
                 + "through each node to each of them, and are consumed.",
             "The queues are deleted when the probe stops or the console quits, or else by the broker after "
                 + "\(Figures.age(ProbeReading.expiry)).",

@@ -36,7 +36,7 @@ enum NodeRows {
             "running, draining, stopped (on purpose), starting, silent, cut off, minority, paused, crashed, down",
             \.state?.rawValue
         ).styled(\.state?.role),
-        .text("STOP?", 8, 5, "whether it may be stopped now; its detail says why", \.stop?.word).styled(\.stop?.role),
+        .text("STOP?", 8, 1, "whether it may be stopped now; its detail says why", \.stop?.word).styled(\.stop?.role),
         .count("LEADERS", 7, 1, "loaded queues that it leads or stores", \.roles?.leaders)
             .written { $0.text($0.roles?.leaders) },
         .count("FOLLOWERS", 9, 2, "replicated queues in which it is a follower", \.roles?.followers)

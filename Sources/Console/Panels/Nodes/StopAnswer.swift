@@ -19,9 +19,14 @@ struct StopAnswer: Sendable {
         let impact = StopCheck(of: node, monitor).impact
         let scope = NodeContext.isWhole(monitor) ? "" : " (of \(Figures.exact(page.items.count)) loaded queues)"
         let returning = nodes.first {
-            $0.name != node && $0.isServing && !StopCheck.behind(on: $0.name, monitor).isEmpty
+            $0.name != node
+                && ($0.state == .starting || $0.isServing && !StopCheck.behind(on: $0.name, monitor).isEmpty)
         }
-        if impact.stopsCluster {
+        if impact.stopsCluster, let returning, !returning.isServing {
+            (word, reason, role) = (
+                "wait", "the cluster would have no majority, until \(returning.name) serves", .warning
+            )
+        } else if impact.stopsCluster {
             (word, reason, role) = ("no", "the cluster would lose its majority", .critical)
         } else if !impact.losesMajority.isEmpty {
             let cause = returning.map { ", until \($0.name) has caught up" } ?? ""
