@@ -107,7 +107,7 @@ def browse(console, held):
     console.press("m")
     console.expect("Look at the messages")
     console.press(f"{held}\r", "\r")
-    console.expect(f"holds {held:,} ─")
+    console.expect(f"holds {held:,} ", "send back")
 
 
 @on_every_broker
@@ -122,7 +122,7 @@ def test_dead_letters_of_three_causes_are_sent_back_dropped_and_saved_by_keys(pl
     place.declare("audit", "classic", max_length=0, **to_letters)
     for queue, count in counts.items():
         for number in range(count):
-            headers = {"number": number, "path": [1.5, {"a": None}], **({"error": "card declined"} if queue == "orders" else {})}
+            headers = {"number": number, "path": [15, {"a": None}], **({"error": "card declined"} if queue == "orders" else {})}
             place.channel.basic_publish("", queue, json.dumps({queue: number}), pika.BasicProperties(
                 content_type="application/json", headers=headers, delivery_mode=2, message_id=str(number)))
     place.read("orders", counts["orders"], then="reject")
@@ -164,7 +164,7 @@ def test_a_queue_with_a_delivery_limit_of_one_is_read_only_after_its_name_is_typ
             console.press("m", "\r", "\r")
             console.expect("Type the queue's name")
             console.press(*(["fragile", "\r"] if is_typed else ["y", "\r", "\x1b", "\x1b"]))
-        console.expect("holds 1 ─")
+        console.expect("holds 1 ", "send back")
         console.press("\x1b")
         console.expect("1 message put back")
     place.wait("fragile", 1)
@@ -243,7 +243,7 @@ def test_save_restore_move_and_purge_are_killed_and_lose_nothing(place, new_plac
             console.press("p")
             console.expect("keep a copy")
             console.press("\x1bOA", " ")
-            console.expect("go to a copy")
+            console.expect("Each is removed")
             os.write(console.terminal, b"y")
             if is_last:
                 console.expect("u brings them back")
@@ -294,7 +294,7 @@ def test_a_queue_is_deleted_with_a_copy_only_once_it_is_empty_and_u_brings_it_ba
         console.press("\x04")
         console.expect("keep a copy")
         console.press("\x1bOA", " ")
-        console.expect("go to a copy")
+        console.expect("Each is removed")
         console.press("y")
         console.expect(*result)
 

@@ -86,9 +86,11 @@ import Testing
                 return .json(#"{"product_name": "RabbitMQ", "rabbitmq_version": "4.3.6", "disable_stats": true}"#)
             }
             guard request.line.hasPrefix("GET /api/queues") else { return .json("[]") }
-            let page = request.line.contains("enable_queue_totals") ? [up] : [up, #"{"name": "down", "vhost": "/"}"#]
+            guard request.line.contains("enable_queue_totals") else {
+                return .json(#"[\#(up), {"name": "down", "vhost": "/"}]"#)
+            }
             return .json(
-                #"{"items": [\#(page.joined(separator: ","))], "page": 1, "page_size": 500, "page_count": 1, "filtered_count": \#(page.count), "total_count": \#(page.count)}"#
+                #"{"items": [\#(up)], "page": 1, "page_size": 500, "page_count": 1, "filtered_count": 1, "total_count": 1}"#
             )
         }) { endpoint, _ in
             _ = try await endpoint.overview()

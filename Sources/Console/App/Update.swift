@@ -126,7 +126,7 @@ extension ConsoleState {
         if bulkRun?.sent == mutation {
             if mutation.job != nil { mutation.didEnd(&self, result) }
             bulkRun?.record(result)
-            if let done = bulkRun?.completedUndo { undoable.removeAll { $0.target == done.target } }
+            if let done = bulkRun?.completedUndo { undoable.removeAll(where: done.settles) }
             return nextOfBulk()
         }
         status = .finished(mutation, result)

@@ -121,4 +121,9 @@ struct Undo: Sendable {
     var steps: [Mutation]
     /// Why it cannot be done; nil if it can.
     var refusal: String?
+
+    /// Whether another undo is needless once this one is done. One with a copy of its own has other messages to restore.
+    func settles(_ other: Undo) -> Bool {
+        other.target == target && other.steps.allSatisfy { $0.job == nil || steps.contains($0) }
+    }
 }

@@ -147,7 +147,7 @@ enum MessagesPanelView {
         let size: Cells = ("SIZE", true, .dim, { Figures.bytes($0.message.size) })
         guard feed.isQueue else { return [place, key, size] }
         let age: Cells = ("AGE", true, .dim, { Figures.age($0.message.since.map { .seconds(now - $0) }) })
-        let why: Cells = ("WHY", false, .warning, { $0.message.firstReason ?? "" })
+        let why: Cells = ("WHY", false, .text, { $0.message.firstReason ?? "" })
         let from: Cells = ("FROM", false, .text, { $0.message.origin ?? "" })
         return [place, age, why, from, size, key]
     }
@@ -190,7 +190,8 @@ enum MessagesPanelView {
         let (log, rows) = (feed.log, area.rows - 2)
         TitledBox(
             "By \(log.grouping.title)", count: Figures.part(rows, of: log.groups.count),
-            key: "\(state.keyName(of: .switchToGroups)) \(state.keyName(of: .groupBy))", isFocused: feed.isInGroups
+            key: state.keyName(of: .switchToGroups), note: "\(state.keyName(of: .groupBy)) groups by something else",
+            isFocused: feed.isInGroups
         ).drawBorder(in: area, &canvas)
         let top = TableWidget.offset(previous: 0, selected: log.groupCursor, visible: rows, count: log.groups.count)
         canvas.draw(in: area.inset(columns: 1, rows: 1)) { canvas in
