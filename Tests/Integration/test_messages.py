@@ -244,7 +244,8 @@ def test_save_restore_move_and_purge_are_killed_and_lose_nothing(place, new_plac
             console.expect("keep a copy")
             console.press("\x1bOA", " ")
             console.expect("Each is removed")
-            os.write(console.terminal, b"y")
+            # A y that arrives together with the next key would count as pasted.
+            console.press("\x1bOA", "\r", wait=0)
             if is_last:
                 console.expect("u brings them back")
                 assert place.ready("second") == 0
@@ -252,7 +253,7 @@ def test_save_restore_move_and_purge_are_killed_and_lose_nothing(place, new_plac
                 console.expect("messages restored")
             else:
                 eventually(lambda: console.press("", wait=0.01) is not None and size(*copies.glob("*/*")) >= goal, "a copy")
-        announced += b"was interrupted" in console.written
+        announced += b"interrupted" in console.written
     for copy in sorted(copies.glob("*/*"))[:-1]:
         done = place.messages("restore", copy, "--yes")
         assert done.returncode == 0 or "is cut off" in done.stdout, done

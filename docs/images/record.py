@@ -117,12 +117,6 @@ def record(demo):
     time.sleep(WARM_UP_SECONDS)
     stills["dashboard"] = demo.still()
     watch(5)
-    for key in [":browse orders.eu.dlq", "enter", "enter", "enter"]:
-        demo.press(key)
-    demo.wait_for(r"holds \d+ ─")
-    stills["browser"] = demo.still()
-    for key in ["esc", "1"]:
-        demo.press(key)
     for number in range(1, 7):
         take_step(number)
     # The status message of the restart covers a border for five seconds.
