@@ -29,10 +29,10 @@ struct EndpointOptions: ParsableArguments {
     @Option(help: ArgumentHelp("The authorities that sign the broker's certificate.", valueName: "file"))
     var cacertfile: String?
 
-    @Option(help: ArgumentHelp("A certificate to show to the broker.", valueName: "file"))
+    @Option(help: ArgumentHelp("A certificate to show; --keyfile names its key.", valueName: "file"))
     var certfile: String?
 
-    @Option(help: ArgumentHelp("The private key of --certfile.", valueName: "file"))
+    @Option(help: ArgumentHelp("The private key of --certfile.", valueName: "file", visibility: .hidden))
     var keyfile: String?
 
     @Option(
