@@ -16,8 +16,8 @@ public struct KeptDelivery: Sendable {
         body = Array(delivery.message.body)
     }
 
-    /// A delivery of a message from elsewhere. `header` is the payload of a content header; longer names are cut to 255
-    /// bytes.
+    /// A delivery made from a saved or listed message. `header` is the payload of a content header. The exchange and the
+    /// routing key are cut to 255 bytes each.
     public init(tag: UInt64, exchange: String, routingKey: String, header: [UInt8], body: [UInt8]) {
         (self.tag, isRedelivered, self.header, self.body) = (tag, false, header, body)
         address = [exchange, routingKey].flatMap { [UInt8(clamping: $0.utf8.count)] + $0.utf8.prefix(255) }

@@ -11,7 +11,7 @@ public struct MessageSelection: Hashable, Sendable {
         case value(String, String)
         /// Seconds, by ``ReadMessage/since``. A message without a time meets neither.
         case olderThan(Int), youngerThan(Int)
-        /// Its key, a header that is a text, or its body contains these bytes, whatever the case of ASCII letters.
+        /// The routing key, a text header or the body contains these bytes. The case of ASCII letters is ignored.
         case text([UInt8])
         indirect case not(Condition)
     }

@@ -31,7 +31,7 @@ public struct ReadMessage: Hashable, Sendable {
     public var exchange: String
     /// The routing key that it was published with.
     public var routingKey: String
-    /// Its place in the stream that it was read from; nil elsewhere.
+    /// The message's offset in its stream; nil for a message of a queue or a tail.
     public var offset: Int?
     /// Its delivery tag, if its reader holds it.
     public var tag: UInt64?

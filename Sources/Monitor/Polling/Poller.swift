@@ -88,7 +88,7 @@ struct Poller: Sendable {
 
     private(set) var care = Care()
     private var heldSince = Duration.zero
-    /// Until when the broker may repeat a list that has hung, whoever has asked for it.
+    /// Until this time RabbitMQ may repeat an old list from its cache, also one that another client has requested.
     private var suspectUntil = Duration.zero
 
     /// The lists that panels have shown so far, by name.
