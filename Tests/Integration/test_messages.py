@@ -253,7 +253,7 @@ def test_save_restore_move_and_purge_are_killed_and_lose_nothing(place, new_plac
                 console.expect("messages restored")
             else:
                 eventually(lambda: console.press("", wait=0.01) is not None and size(*copies.glob("*/*")) >= goal, "a copy")
-        announced += b"interrupted" in console.written
+        announced += b"was interrupted" in console.written and b"duplicated" in console.written
     for copy in sorted(copies.glob("*/*"))[:-1]:
         done = place.messages("restore", copy, "--yes")
         assert done.returncode == 0 or "is cut off" in done.stdout, done

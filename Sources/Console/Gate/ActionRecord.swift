@@ -1,6 +1,7 @@
 import Foundation
 public import ManagementModel
 import MessagesModel
+import Terminal
 
 /// One line of the action log: a change and its result.
 public struct ActionRecord: Codable, Hashable, Sendable {
@@ -64,7 +65,8 @@ public struct ActionRecord: Codable, Hashable, Sendable {
 
     /// The sentence about a move that was killed.
     package var interruption: String {
-        let to = settings["to"].map { " to \($0)" } ?? ""
+        // A long path would push the warning off the screen.
+        let to = settings["to"].map { " to " + TextWidth.cutMiddle("\($0)", 40) } ?? ""
         return
             "\(action) \(name)\(to) was interrupted: up to \(Figures.exact(MoveOrder.window)) messages may be duplicated, at \(endpoint)"
     }

@@ -33,7 +33,7 @@ struct ConfirmDialog: Sendable {
     var ticket: Ticket
     private(set) var lookup = Lookup.pending
     private(set) var isReadingAgain = false
-    /// Whether a switch has made another change of it, whose object is not read yet.
+    /// Whether a switch has replaced the change, and the object has not been read again since.
     private var isSwitched = false
     private(set) var focus = Focus.cancel
     private(set) var typedName = TextField()

@@ -180,7 +180,7 @@ extension Undo {
 }
 
 extension ConsoleState {
-    /// Each broker has its own, so that no copy is restored to another one by mistake.
+    /// Each broker has its own folder, so that no copy is restored to another one by mistake.
     fileprivate var copiesFolder: String? { settings.actionLog.map { $0.copies + "/" + brokerName.asFileName } }
 
     /// Where a copy of the queue would go; nil if none can be made.

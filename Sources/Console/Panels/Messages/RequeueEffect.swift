@@ -20,7 +20,7 @@ package struct RequeueEffect: Sendable {
         let marked =
             isQuorum
             ? "Those put back are marked redelivered, and their order may change."
-            : "Those put back keep their place, and are marked redelivered."
+            : "Those put back are marked redelivered, and keep their place."
         guard let limit, isQuorum || capabilities?.product == .lavinMQ else {
             (warning, mayDrop) = (marked, false)
             return
