@@ -1,3 +1,4 @@
+import Foundation
 import ManagementClient
 import ManagementModel
 import MessagesModel
@@ -18,6 +19,8 @@ final class HeadlessConsole {
     private let endpoint: RemoteEndpoint
     private let services: BrokerServices
     private let news: News
+    /// For the copies of queues.
+    private let folder: TemporaryFolder
     private let polling: Task<Void, Never>
 
     /// The monitor's latest state.
@@ -31,7 +34,9 @@ final class HeadlessConsole {
         let url = try EndpointURL(address)
         endpoint = try RemoteEndpoint(url, credentials: Credentials(for: url, environment: [:]), limits: .patient)
 
-        let settings = ConsoleSettings(themes: try ThemeLibrary(wanted: nil, environment: [:]))
+        var settings = ConsoleSettings(themes: try ThemeLibrary(wanted: nil, environment: [:]))
+        folder = try TemporaryFolder()
+        settings.actionLog = ActionLog(file: URL(filePath: folder.path + "/actions.jsonl"))
         let news = News()
         self.news = news
         client = PollingClient(endpoints: [endpoint], interval: .seconds(1), queues: settings.queues) { state in
@@ -106,6 +111,9 @@ final class HeadlessConsole {
                 let reading = await mutation.readAnew(endpoint)
                 if case .failure(let error) = reading { failedReading = error }
                 await handle(.reread(ticket, reading))
+            case .perform(let mutation) where mutation.words.verb == "read":
+                // It lasts until a later key puts the messages back.
+                Task { [services] in services.post(.performed(mutation, await mutation.run(services))) }
             case .perform(let mutation):
                 await handle(.performed(mutation, await mutation.run(services)))
             case .verify(let mutation): await handle(.verified(mutation, isDone: await mutation.isDone(at: endpoint)))

@@ -1,6 +1,7 @@
 import AMQPClient
 import ManagementModel
 import Messages
+import MessagesModel
 import Monitor
 import Terminal
 import TestSupport
@@ -218,9 +219,20 @@ private struct Walk {
             default: .escape
             }
         }
+        if action == .copies {
+            return try await headless.wait(for: "the empty list") { $0.status?.text.contains("no copies") == true }
+        }
+        if headless.state.panel == .messages, headless.state.feed?.isQueue == true { return try await putBack() }
         let status = headless.state.status
         #expect(status?.outcome == .accepted, "\(what): \(status?.text ?? "nothing was said")")
         try await settle(action, name)
+    }
+
+    /// Waits for the messages that the browser holds, and returns them to their queue.
+    private func putBack() async throws {
+        try await headless.wait(for: "held messages") { $0.feed?.hold?.isReading == false }
+        await headless.press([.escape])
+        try await headless.wait(for: "their return") { $0.status?.outcome == .accepted }
     }
 
     /// The next key for a form: fills the next empty field that has an input, then presses the button.
