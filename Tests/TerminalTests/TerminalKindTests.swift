@@ -43,18 +43,4 @@ struct TerminalKindTests {
         #expect(Frame(Size(columns: 1, rows: 1), style: style).degraded(to: .ascii).background == plain)
     }
 
-    @Test("the bytes a thread writes are counted")
-    func writeCounter() throws {
-        let counter = WriteCounter()
-        let start = counter.total
-        let before = try #require(start)
-        let sink = open("/dev/null", O_WRONLY)
-        defer { close(sink) }
-        let bytes = [UInt8](repeating: 0, count: 12_345)
-        #expect(write(sink, bytes, bytes.count) == bytes.count)
-        let after = counter.total
-        #expect(after == before + bytes.count)
-        #expect(WriteCounter.written(in: "rchar: 1\nwchar: 42\nsyscr: 3\n") == 42)
-        #expect(WriteCounter.written(in: "") == nil)
-    }
 }

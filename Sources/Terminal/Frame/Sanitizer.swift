@@ -11,9 +11,10 @@ enum Sanitizer {
         if value < 0x20 { return (Unicode.Scalar(0x2400 + value) ?? replacement, 1) }
         if value == 0x7F { return ("␡", 1) }
         if value < 0xA0 || value == 0xAD { return (replacement, 1) }
-        // Latin, Greek and Cyrillic letters, boxes, blocks and braille: no table look-up needed.
-        if value < 0x300 || (0x2500...0x259F).contains(value) || (0x2800...0x28FF).contains(value) {
-            return (scalar, 1)
+        // Latin letters, dashes and dots, boxes, blocks and braille: no table look-up needed.
+        switch value {
+        case ..<0x300, 0x2010...0x2027, 0x2500...0x259F, 0x2800...0x28FF: return (scalar, 1)
+        default: break
         }
         let properties = scalar.properties
         if properties.isDefaultIgnorableCodePoint { return (replacement, 1) }

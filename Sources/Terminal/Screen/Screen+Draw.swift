@@ -5,7 +5,6 @@ extension Screen {
     /// is cut or filled up with blanks.
     public func draw(_ frame: Frame) {
         assertOpen()
-        let before = writes.total
         let frame = frame.degraded(to: glyphs)
         if pairs.areExhausted {
             pairs.reset()
@@ -24,7 +23,6 @@ extension Screen {
         wnoutrefresh(warren_stdscr())
         doupdate()
         shown = frame
-        if let before, let after = writes.total { bytesOfLastDraw = after - before }
     }
 
     private func drawRow(_ row: Int, of frame: Frame) {
@@ -40,7 +38,6 @@ extension Screen {
             cells.append(written(cell))
         }
         warren_write_cells(Int32(row), Int32(span.lowerBound), cells, Int32(cells.count))
-        cellsWritten += cells.count
     }
 
     /// The columns of a row from the first to the last that differs from the shown frame. Wide letters are not split.

@@ -49,11 +49,6 @@ public final class Screen {
     public let colorDepth: ColorDepth
     /// What the terminal can draw beyond letters: choose a chart's drawing by it. Other glyphs in a frame are replaced.
     public let glyphs: GlyphSet
-    /// How many cells were sent to the terminal since the screen was opened: only changed ones are sent.
-    public internal(set) var cellsWritten = 0
-    /// How many bytes the last ``draw(_:)`` has sent to the terminal; `nil` before the first, and if the kernel does
-    /// not count them.
-    public internal(set) var bytesOfLastDraw: Int?
 
     let waker: Waker
     let signals: Signals
@@ -63,7 +58,6 @@ public final class Screen {
     var decoder = KeyDecoder()
     var shown: Frame?
     var pairs: ColorPairs
-    let writes = WriteCounter()
     private let owner = pthread_self()
     private let handle: OpaquePointer
     private let output: UnsafeMutablePointer<FILE>
