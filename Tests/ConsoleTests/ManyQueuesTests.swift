@@ -104,7 +104,7 @@ struct CountingRig {
                 entry.total = $0.messages
                 return entry
             }
-            return .success(QueueCounts(entries: entries, source: source, missing: missing))
+            return .success(CountedQueues(QueueCounts(entries: entries, source: source, missing: missing)))
         case .rows:
             let wanted = Set(parameters as? [QueueID] ?? [])
             let found = queues.filter { wanted.contains($0.id) }

@@ -40,6 +40,16 @@ func usualPauses() {
     #expect(outage(silent: 10_100...10_290, every: 200).milliseconds == 400)
 }
 
+@Test("the long pauses of some seconds ago do not hide an outage of publishers that have become quicker")
+func quickerPublishers() {
+    var queue = Fixture.confirms("q", "quorum", silent: 10_000...10_079, leader: nil, now: 12_000)
+    for bucket in 0..<350 where bucket % 10 != 0 { queue.confirms[bucket] = 0 }
+    var (answer, recording) = (ClusterTimeline(now: 12_000, wallClock: 0, queues: [queue]), FailoverRecording())
+    answer.events = [Fixture.event(0, .nodeDown, "warren2")]
+    recording.merge(answer)
+    #expect(FailoverTimeline(recording, width: 43).queues[0].outage == .ended(from: 9_990, to: 10_080))
+}
+
 @Test("confirms that were under way still come after the loss: the outage is the pause behind them")
 func lateConfirms() {
     #expect(outage(silent: 10_030...10_329) == .ended(from: 10_020, to: 10_330))

@@ -25,7 +25,9 @@ public struct QueueSortKey: Hashable, Sendable {
     }
 
     /// Whether one value comes before another; `nil` if they are equal.
-    private static func isBefore<Value: Comparable>(_ left: Value?, _ right: Value?, _ descending: Bool) -> Bool? {
+    @inlinable package static func isBefore<Value: Comparable>(_ left: Value?, _ right: Value?, _ descending: Bool)
+        -> Bool?
+    {
         switch (left, right) {
         case (nil, nil): nil
         case (_?, nil): true

@@ -33,44 +33,47 @@ struct CountedList: Sendable {
     var isFromPrometheus: Bool { if case .prometheus? = counted?.counts.source { true } else { false } }
 
     /// Stores new counts. ``arrange(_:_:)`` must follow.
-    mutating func store(_ counts: QueueCounts, at now: Duration) {
-        counted = CountedQueues(counts)
-        countedAt = now
-    }
+    mutating func store(_ counts: CountedQueues, at now: Duration) { (counted, countedAt) = (counts, now) }
 
     /// Chooses the page. O(n) in the number of queues. Like RabbitMQ's, a page past the end is the first.
     mutating func arrange(_ request: QueuePageRequest, _ filter: QueueFilter?) {
         guard let entries = counted?.counts.entries else { return }
-        var (places, keys) = ([Int](), [QueueSortKey]())
-        var (ready, unacknowledged, budget) = (0, 0, Pattern.Budget())
-        for (place, entry) in entries.enumerated() {
-            let queue = QueueInfo(entry)
-            do {
-                guard try filter?.passes(queue, &budget) != false else { continue }
-            } catch {
-                // A filter with an error hides no queue.
-                arrange(request, nil)
-                counted?.filter = filter?.text ?? ""
-                counted?.filterError = "\(error)"
-                return
-            }
-            places.append(place)
-            keys.append(QueueSortKey(queue, by: request.sort))
-            ready += entry.ready ?? 0
-            unacknowledged += entry.unacknowledged ?? 0
-        }
-        let exists = request.page - 1 <= (keys.count - 1) / request.pageSize
-        let order = QueuePageRequest(
-            page: exists ? request.page : 1, pageSize: request.pageSize, sort: request.sort ?? .name,
-            descending: request.descending)
-        // Only a name filter can fail, and this request has none.
-        guard let chosen = try? order.positions(among: keys) else { return }
-        page = chosen.replacingItems(by: chosen.items.map { entries[places[$0]] })
-        page.totalCount = entries.count
+        var (places, budget) = (Array(entries.indices), Pattern.Budget())
         counted?.filter = filter?.text ?? ""
         counted?.filterError = nil
-        counted?.ready = ready
-        counted?.unacknowledged = unacknowledged
+        do {
+            if let filter { places = try places.filter { try filter.passes(QueueInfo(entries[$0]), &budget) } }
+        } catch {
+            // A filter with an error hides no queue.
+            counted?.filterError = "\(error)"
+        }
+        counted?.ready = places.reduce(0) { $0 + (entries[$1].ready ?? 0) }
+        counted?.unacknowledged = places.reduce(0) { $0 + (entries[$1].unacknowledged ?? 0) }
+        let number = request.page - 1 <= (places.count - 1) / request.pageSize ? request.page : 1
+        let wanted = Page<Int>.range(of: number, pageSize: request.pageSize, among: places.count)
+        // The order of `QueueSortKey`, at a tenth of its cost: the entries are sorted by their ids.
+        func sort(by values: [(some Comparable)?]) {
+            let isDescending = request.descending
+            places.sort(only: wanted) { QueueSortKey.isBefore(values[$0], values[$1], isDescending) ?? ($0 < $1) }
+        }
+        switch request.sort {
+        case .messages: sort(by: entries.map(\.messages))
+        case .messagesReady: sort(by: entries.map(\.ready))
+        case .messagesUnacknowledged: sort(by: entries.map(\.unacknowledged))
+        case .consumers: sort(by: entries.map(\.consumers))
+        case .type: sort(by: entries.map(\.type))
+        case .node: sort(by: entries.map(\.node))
+        case .vhost: sort(by: entries.map(\.id.vhost))
+        default:
+            guard entries.first?.id.vhost !== entries.last?.id.vhost else {
+                if request.descending { places.reverse() }
+                break
+            }
+            sort(by: entries.map(\.id.name))
+        }
+        page = Page(
+            items: places[wanted].map { entries[$0] }, page: number, pageSize: request.pageSize,
+            filteredCount: places.count, totalCount: entries.count)
     }
 
     /// The page with the newest figures of each row, and how it was made.

@@ -5,7 +5,7 @@ public import ManagementModel
 /// Every row of such a page has its counts, from the time of ``MonitorState/queues``. Its other figures, such as state
 /// and rates, are there once the row has been read by itself.
 public struct CountedQueues: Sendable {
-    /// The counts of all queues. A state that is kept for looking back has no entries.
+    /// The counts of all queues, sorted by their ids. A state that is kept for looking back has no entries.
     public var counts: QueueCounts
     /// The text of the filter that was applied to all queues; empty for none.
     public var filter = ""
@@ -25,11 +25,17 @@ public struct CountedQueues: Sendable {
     /// The counts of all queues, before a page is made of them.
     public init(_ counts: QueueCounts) {
         self.counts = counts
+        self.counts.entries.sort { $0.id < $1.id }
         hasTypes = counts.entries.isEmpty || counts.entries.contains { $0.type != nil }
     }
 
     /// Whether the counts are enough to apply a filter.
     public func canApply(_ filter: QueueFilter) -> Bool { filter.canJudge(.counted(hasType: hasTypes)) }
+}
+
+extension QueueCounts.Entry {
+    /// With the messages that a quorum queue holds back, which a purge deletes too.
+    var messages: Int? { ready.flatMap { ready in unacknowledged.map { max(ready + $0, total ?? 0) } } }
 }
 
 extension QueueInfo {
@@ -42,9 +48,7 @@ extension QueueInfo {
 
     mutating func setCounts(from entry: QueueCounts.Entry) {
         (messagesReady, messagesUnacknowledged) = (entry.ready, entry.unacknowledged)
-        // The total has the messages that a quorum queue holds back, which a purge deletes too.
-        messages = entry.ready.flatMap { ready in entry.unacknowledged.map { max(ready + $0, entry.total ?? 0) } }
-        consumers = entry.consumers ?? consumers
+        (messages, consumers) = (entry.messages, entry.consumers ?? consumers)
     }
 
     /// A queue with every figure that the counts have, to find out what can be sorted and filtered by them.

@@ -67,14 +67,14 @@ extension MonitorCore {
         (state.queues.value, state.counted, state.listedQueues) = (page, counted, request)
     }
 
-    fileprivate mutating func keep(_ counts: QueueCounts?, at now: Duration) {
+    fileprivate mutating func keep(_ counts: CountedQueues?, at now: Duration) {
         guard let counts else {
             counting.refusedUntil = now + PollingLimits.maxInterval
             return
         }
         counting.list.store(counts, at: now)
-        counting.hasTypes = counting.list.counted?.hasTypes == true
-        counting.size.counted = counts.entries.count
+        counting.hasTypes = counts.hasTypes
+        counting.size.counted = counts.counts.entries.count
         if counting.list.isFromPrometheus { counting.list.beginRound(at: now) }
         arrangeCounted(for: poller.page)
         guard poller.isCounting else { return forgetCounts() }
@@ -102,8 +102,8 @@ extension MonitorCore {
 extension Query {
     /// The counts of all queues of a vhost, or of all vhosts, in place of a page.
     static func counts(vhost: String?) -> Query {
-        Query(vhost) { call throws(EndpointError) -> QueueCounts? in
-            try await (call.endpoint as? any QueueCounting)?.census(vhost: vhost)
+        Query(vhost) { call throws(EndpointError) -> CountedQueues? in
+            try await (call.endpoint as? any QueueCounting)?.census(vhost: vhost).map(CountedQueues.init)
         } keep: { core, counts, now in
             core.keep(counts, at: now)
         }

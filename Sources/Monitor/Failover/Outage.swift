@@ -37,6 +37,8 @@ public enum Outage: Hashable, Sendable {
 extension FailoverRecording.Queue {
     /// The time before the loss in which the usual pause is measured, milliseconds.
     private static let baselineSpan = 5_000.0
+    /// Of those pauses at most so many count, because the demo publishes more often shortly before a fault.
+    private static let baselinePauses = 100
     /// A pause that begins more than this after the loss has another cause, milliseconds.
     private static let reach = FailoverWindow.after
 
@@ -55,14 +57,14 @@ extension FailoverRecording.Queue {
         let confirms = track.buckets.indices.filter { (track.buckets[$0] ?? 0) > 0 && track.time(of: $0) >= from }
             .map(track.time)
         guard let first = confirms.first, first < begin else { return .idle }
-        var usual = 0.0
+        var before: [Double] = []
         var worst: (from: Double, to: Double)?
         // The longest pause of which a part was not recorded.
         var unknown = 0.0
         for (earlier, later) in zip(confirms, confirms.dropFirst()) {
             let pause = later - earlier
             if later < begin {
-                usual = max(usual, pause)
+                before.append(pause)
             } else if earlier < loss.at + Self.reach, pause > (worst.map { $0.to - $0.from } ?? 0) {
                 if track.hasHole(from: earlier, to: later) {
                     unknown = max(unknown, pause)
@@ -72,7 +74,7 @@ extension FailoverRecording.Queue {
             }
         }
         // Allow 25 % for random variation, and one bucket for the precision of the times.
-        let threshold = usual * 1.25 + ConfirmTrack.width
+        let threshold = (before.suffix(Self.baselinePauses).max() ?? 0) * 1.25 + ConfirmTrack.width
         if let last = confirms.last, last < loss.at + Self.reach {
             if let recoveredAt, recoveredAt - last > threshold { return .ended(from: last, to: recoveredAt) }
             if recoveredAt == nil, now - last > threshold + ConfirmTrack.width { return .lasting(from: last, to: now) }

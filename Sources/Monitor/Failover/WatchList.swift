@@ -70,11 +70,15 @@ struct WatchList: Hashable, Sendable {
 
     /// Finds the queues in a list that are hit by the nodes that are down. They stay first until the next loss.
     mutating func findAffected(_ listed: [QueueInfo], down: Set<String>) {
-        let candidates = listed.filter { $0.exclusive != true }.sorted { $0.id < $1.id }
-        if down.isEmpty { for queue in candidates { leaders[queue.id] = queue.leader ?? queue.node } }
-        let lost = candidates.filter { queue in
-            queue.isDown || (leaders[queue.id] ?? queue.leader ?? queue.node).map(down.contains) ?? false
+        var lost: [QueueInfo] = []
+        for place in listed.indices where listed[place].exclusive != true {
+            let (id, leader) = (listed[place].id, listed[place].leader ?? listed[place].node)
+            if down.isEmpty { leaders[id] = leader }
+            if listed[place].isDown || !down.isEmpty && (leaders[id] ?? leader).map(down.contains) == true {
+                lost.append(listed[place])
+            }
         }
+        lost.sort { $0.id < $1.id }
         // Queues that are stopped come first: the other replicated queues elect a new leader.
         func isStopped(_ queue: QueueInfo) -> Bool { queue.isDown || !queue.isReplicated }
         if !lost.isEmpty { hit = (lost.filter(isStopped) + lost.filter { !isStopped($0) }).map(\.id) }

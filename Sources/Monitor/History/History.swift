@@ -18,6 +18,8 @@ public struct History: Sendable {
     /// The overview's samples, oldest first.
     public private(set) var overview = Ring<OverviewPoint>(capacity: History.overviewCapacity)
     private var overviewCounters: (time: Duration, stats: MessageStats)?
+    /// Changes whenever a queue gets a sample.
+    public private(set) var queueUpdates = 0
     private var queues: [QueueID: QueueHistory] = [:]
     private var objects: [TrackedObject: Ring<ObjectPoint>] = [:]
 
@@ -57,6 +59,7 @@ public struct History: Sendable {
         case .overview:
             overview = overview.filled(with: samples.map { OverviewPoint($0, at: now - $0.age) }, time: \.time)
         case .queue(let id):
+            queueUpdates += 1
             makeRoom(for: queues[id] == nil ? 1 : 0, keeping: [id])
             queues[id, default: QueueHistory()].record(kept: samples, at: now)
         case .exchange(let id): fill(.exchange(id))
@@ -88,13 +91,18 @@ public struct History: Sendable {
     /// Records the queues of one answer and returns them with their rates filled in. If there is no room, the queues
     /// not seen for the longest time are removed, but never queues of this answer.
     mutating func record(_ samples: [QueueInfo], at time: Duration) -> [QueueInfo] {
-        let newcomers = samples.count { queues[$0.id] == nil }
-        makeRoom(for: newcomers, keeping: Set(samples.map(\.id)))
-        return samples.map { record($0, at: time, asPoint: true) }
+        let ids = samples.map(\.id)
+        makeRoom(for: ids.count { queues[$0] == nil }, keeping: Set(ids))
+        var samples = samples
+        for place in samples.indices {
+            if let filled = record(samples[place], at: time, asPoint: true) { samples[place].messageStats = filled }
+        }
+        return samples
     }
 
     /// Records only the counts of these queues: their rates were not read at this time.
     mutating func record(counts samples: [QueueInfo], at time: Duration) {
+        queueUpdates += 1
         makeRoom(for: samples.count { queues[$0.id] == nil }, keeping: Set(samples.map(\.id)))
         for sample in samples { queues[sample.id, default: QueueHistory()].record(countsOf: sample, at: time) }
     }
@@ -103,23 +111,24 @@ public struct History: Sendable {
     /// queue list adds them already, and points from both would not be evenly spaced.
     mutating func record(detail sample: QueueInfo, at time: Duration, asPoint: Bool) -> QueueInfo {
         makeRoom(for: queues[sample.id] == nil ? 1 : 0, keeping: [sample.id])
-        return record(sample, at: time, asPoint: asPoint)
+        var sample = sample
+        if let filled = record(sample, at: time, asPoint: asPoint) { sample.messageStats = filled }
+        return sample
     }
 
-    private mutating func record(_ sample: QueueInfo, at time: Duration, asPoint: Bool) -> QueueInfo {
-        guard var seen = queues.removeValue(forKey: sample.id) ?? (isFull ? nil : QueueHistory()) else {
-            return sample
-        }
-        let filled = seen.record(sample, at: time, asPoint: asPoint)
-        queues[sample.id] = seen
-        return filled
+    /// Returns the statistics of the queue if they have got rates. Without that, a long list is not copied.
+    private mutating func record(_ sample: QueueInfo, at time: Duration, asPoint: Bool) -> MessageStats? {
+        guard !isFull || queues[sample.id] != nil else { return nil }
+        if asPoint { queueUpdates += 1 }
+        return queues[sample.id, default: QueueHistory()].record(sample, at: time, asPoint: asPoint)
     }
 
     private var isFull: Bool { queues.count >= History.queueLimit }
 
-    private mutating func makeRoom(for newcomers: Int, keeping kept: Set<QueueID>) {
+    private mutating func makeRoom(for newcomers: Int, keeping kept: @autoclosure () -> Set<QueueID>) {
         let excess = queues.count + newcomers - History.queueLimit
         guard excess > 0 else { return }
+        let kept = kept()
         let forgettable = queues.filter { !kept.contains($0.key) }
             .sorted { ($0.value.lastSeen, $0.key) < ($1.value.lastSeen, $1.key) }
         for (id, _) in forgettable.prefix(excess) { queues[id] = nil }
@@ -134,7 +143,8 @@ private struct QueueHistory: Sendable {
 
     mutating func record(countsOf sample: QueueInfo, at time: Duration) {
         var point = QueuePoint(sample, at: time)
-        (point.publish, point.deliver, point.ack, point.hasOnlyCounts) = (nil, nil, nil, true)
+        point.setRates(nil)
+        point.hasOnlyCounts = true
         points.record(point)
         lastSeen = time
     }
@@ -149,15 +159,14 @@ private struct QueueHistory: Sendable {
         lastSeen = now
     }
 
-    mutating func record(_ sample: QueueInfo, at time: Duration, asPoint: Bool) -> QueueInfo {
-        var sample = sample
-        if var stats = sample.messageStats {
-            stats.fillRates(since: counters, at: time)
-            sample.messageStats = stats
-            counters = (time, stats)
-        }
-        if asPoint { points.record(QueuePoint(sample, at: time)) }
+    mutating func record(_ sample: QueueInfo, at time: Duration, asPoint: Bool) -> MessageStats? {
+        var stats = sample.messageStats
+        stats?.fillRates(since: counters, at: time)
+        if let stats { counters = (time, stats) }
+        var point = QueuePoint(sample, at: time)
+        point.setRates(stats)
+        if asPoint { points.record(point) }
         lastSeen = time
-        return sample
+        return stats == sample.messageStats ? nil : stats
     }
 }

@@ -41,17 +41,17 @@ public struct QueuePoint: Hashable, Sendable {
     /// The monitor's time.
     public var time: Duration
     /// Messages ready.
-    public var ready: Double?
+    @Figure public var ready: Double?
     /// Messages unacknowledged.
-    public var unacknowledged: Double?
+    @Figure public var unacknowledged: Double?
     /// Publishes per second.
-    public var publish: Double?
+    @Figure public var publish: Double?
     /// Deliveries per second (`deliver_get`).
-    public var deliver: Double?
+    @Figure public var deliver: Double?
     /// Acknowledgements per second.
-    public var ack: Double?
+    @Figure public var ack: Double?
     /// The change of `ready` per second, as the broker reports it.
-    public var readyGrowth: Double?
+    @Figure public var readyGrowth: Double?
     /// Whether the rates were not requested, because the queue was off the screen (see ``CountedQueues``).
     public var hasOnlyCounts = false
     /// The ``Ring/lastAckTime`` of the earlier points. That time may be older than every point that is still kept.
@@ -61,10 +61,12 @@ public struct QueuePoint: Hashable, Sendable {
         self.time = time
         ready = queue.messagesReady.map(Double.init)
         unacknowledged = queue.messagesUnacknowledged.map(Double.init)
-        publish = queue.messageStats?.publish?.rate
-        deliver = queue.messageStats?.deliverGet?.rate
-        ack = queue.messageStats?.ack?.rate
         readyGrowth = queue.messagesReadyDetails?.rate
+        setRates(queue.messageStats)
+    }
+
+    mutating func setRates(_ stats: MessageStats?) {
+        (publish, deliver, ack) = (stats?.publish?.rate, stats?.deliverGet?.rate, stats?.ack?.rate)
     }
 }
 
@@ -80,5 +82,20 @@ extension Ring<QueuePoint> {
         var point = point
         point.lastAckTime = lastAckTime
         append(point)
+    }
+}
+
+/// A number that may be missing, in half the memory of a `Double?`. The history holds 400,000 of them.
+@propertyWrapper
+public struct Figure: Hashable, Sendable {
+    private var bits: UInt64
+
+    /// NaN counts as missing.
+    public init(wrappedValue: Double?) { bits = (wrappedValue ?? .nan).bitPattern }
+
+    /// The number.
+    public var wrappedValue: Double? {
+        get { Double(bitPattern: bits).isNaN ? nil : Double(bitPattern: bits) }
+        set { self = Figure(wrappedValue: newValue) }
     }
 }

@@ -42,8 +42,10 @@ struct MonitorCore: Sendable {
         refreshState(at: .zero)
     }
 
-    /// Which resources are stale: all that the passing of time changes in the state.
-    var staleness: [Bool] { poller.resources.map { poller.isStale($0, at: state.time) } }
+    /// The part of the state whose changes must be shown at once. It has all that the passing of time changes.
+    var urgent: (stale: [Bool], nodes: [String: ClusterNode], event: ClusterTimeline.Event?) {
+        (poller.resources.map { poller.isStale($0, at: state.time) }, state.evidence.nodes, state.recording.events.last)
+    }
 
     /// Applies an event and updates the state. The caller must execute the returned actions.
     mutating func apply(_ event: Event, at now: Duration) -> [Poller.Action] {

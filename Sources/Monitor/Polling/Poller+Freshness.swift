@@ -7,8 +7,13 @@ extension Poller {
         let pace = resource.pace(self)
         let wanted = pace.followsUser ? interval : .zero
         let regular = max(wanted, pace.minInterval) * (isVisible(resource) ? 1 : pace.hiddenFactor)
-        let backOff = pace.backOff ?? self[resource].replyTime * pace.replyShare
-        return max(wanted, min(max(regular, backOff), PollingLimits.maxInterval))
+        return max(wanted, min(max(regular, backOff(resource)), PollingLimits.maxInterval))
+    }
+
+    /// The shortest interval that the broker can bear, by what the last request has cost it.
+    func backOff(_ resource: Resource) -> Duration {
+        let pace = resource.pace(self)
+        return pace.backOff ?? self[resource].replyTime * pace.replyShare
     }
 
     /// When the last sample of a resource becomes stale by age; `nil` if there is none, or while paused.

@@ -253,7 +253,7 @@ struct Poller: Sendable {
             self[resource].error = nil
             actions.append(.keep(request))
         }
-        return actions + dispatch(at: now)
+        return actions + dispatch(at: now, hasJustAnswered: true)
     }
 
     // MARK: Failure
@@ -319,7 +319,7 @@ struct Poller: Sendable {
     // MARK: Schedule
 
     /// Starts the requests that are due, up to the limit in flight, and schedules the next wake-up.
-    private mutating func dispatch(at now: Duration) -> [Action] {
+    private mutating func dispatch(at now: Duration, hasJustAnswered: Bool = false) -> [Action] {
         if isResting { return [] }
         var actions: [Action] = []
         for resource in order {
@@ -327,8 +327,10 @@ struct Poller: Sendable {
             let limit =
                 isVisible(resource) || resource == .capabilities || isAsking(resource)
                 ? PollingLimits.requestsInFlight : 1
-            guard slots.values.count(where: { $0.inFlight != nil }) < limit, self[resource].inFlight == nil,
-                let query = query(resource), let due = due(resource), due <= now
+            let inFlight = slots.values.count { $0.inFlight != nil }
+            let isBusy = hasJustAnswered || inFlight > 0
+            guard inFlight < limit, self[resource].inFlight == nil,
+                let query = query(resource), let due = due(resource, joining: isBusy), due <= now
             else { continue }
             let request = Request(
                 id: nextID, endpoint: endpoint, resource: resource, query: query, keptFrom: self[resource].keptFrom)
@@ -352,10 +354,20 @@ struct Poller: Sendable {
         return others.filter(isVisible) + others.filter { !isVisible($0) }
     }
 
-    private func due(_ resource: Resource) -> Duration? {
+    /// A request that joins others may be a little early, unless the broker needs the pause. So the requests of one
+    /// refresh do not drift apart.
+    private func due(_ resource: Resource, joining: Bool = false) -> Duration? {
         let slot = self[resource]
         if isPaused && !slot.isForced && capabilities != nil { return nil }
-        let regular = slot.isForced ? .zero : slot.startedAt.map { $0 + effectiveInterval(resource) } ?? .zero
+        let interval = effectiveInterval(resource)
+        var regular = slot.isForced ? .zero : slot.startedAt.map { $0 + interval } ?? .zero
+        if joining, let own = slot.startedAt, backOff(resource) < interval {
+            regular -= interval * PollingLimits.joiningShare
+            // A resource that was opened between two refreshes falls into step with the overview.
+            if let beat = self[.overview].startedAt, beat > own, interval == effectiveInterval(.overview) {
+                regular = min(regular, beat)
+            }
+        }
         return max(regular, slot.notBefore, throttledUntil)
     }
 
@@ -376,6 +388,8 @@ struct Poller: Sendable {
         if care.holdsLists, resource != .nodes, resource != .capabilities { return nil }
         return errands[resource] ?? resource.query(self)
     }
+
+    var awaitsAnswer: Bool { slots.values.contains { $0.inFlight != nil } }
 
     var isEmbedded: Bool { lastCapabilities?.isEmbedded == true }
 

@@ -89,13 +89,13 @@ public final class PollingClient: Sendable {
     public func run() async {
         await withDiscardingTaskGroup { group in
             var core = initial
-            var timers: (poller: Task<Void, Never>?, nodes: Task<Void, Never>?)
-            var (nodesWake, publishedAt) = (Duration.zero, Duration.zero)
+            var timers: (poller: Task<Void, Never>?, nodes: Task<Void, Never>?, held: Task<Void, Never>?)
+            var (nodesWake, publisher) = (Duration.zero, Publisher())
             inbox.yield(.started)
             for await event in events {
                 // Filtering all queues may take longer than typing the next letter.
                 if case .command(.focus(let focus)) = event, focus != latestFocus.withLock({ $0 }) { continue }
-                let before = (core.staleness, core.state.evidence.nodes, core.state.recording.events.last)
+                let before = core.urgent
                 let actions = core.apply(event, at: now)
                 current.withLock { $0 = core.poller.endpoint }
                 for action in actions {
@@ -115,18 +115,17 @@ public final class PollingClient: Sendable {
                         (timers.nodes, nodesWake) = (wakeTask(at: time), time)
                     }
                 }
-                // Most timers only begin a request. For each state the console makes its rows and draws them.
-                // Most answers of single nodes change nothing either.
-                let isSame = before == (core.staleness, core.state.evidence.nodes, core.state.recording.events.last)
-                switch event {
-                case .woken where isSame: continue
-                case .heard where isSame && (!core.showsEachSecond || now - publishedAt < .milliseconds(900)): continue
-                default: publishedAt = now
+                switch publisher.decide(after: event, core, isUrgent: core.urgent != before) {
+                case .publish:
+                    timers.held.take()?.cancel()
+                    publish(core.state)
+                case .hold(let time): timers.held = wakeTask(at: time)
+                case .skip: break
                 }
-                publish(core.state)
             }
             timers.poller?.cancel()
             timers.nodes?.cancel()
+            timers.held?.cancel()
             group.cancelAll()
         }
     }

@@ -45,6 +45,10 @@ public enum PollingLimits {
     static let minRetry: Duration = .seconds(1)
     /// The wait before an endpoint that refused the user is tried again: faster attempts could lock the account.
     static let refusedRetry: Duration = .seconds(30)
+    /// A request may be early by this share of its interval, to be sent together with others.
+    static let joiningShare = 0.02
+    /// How long an answer waits at most for the others of its refresh, to be published with them.
+    static let gatheringTime: Duration = .milliseconds(250)
     /// Requests in flight at once.
     static let requestsInFlight = 2
     /// A sample is stale once it is older than this many intervals.
