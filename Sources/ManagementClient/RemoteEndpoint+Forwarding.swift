@@ -49,7 +49,7 @@ extension RemoteEndpoint: Forwarding {
                 tagNeeded: "policymaker"))
     }
 
-    private func list<Item: Decodable>(
+    private func list<Item: Decodable & Sendable>(
         _ path: String, _ resource: String, plugin: String, tag: String
     ) async throws(EndpointError) -> [Item] {
         do throws(EndpointError) {

@@ -78,8 +78,7 @@ extension RemoteEndpoint {
         case .page(let listed): page = listed
         case .whole(let queues): page = try request.page(of: queues)
         }
-        for place in page.items.indices { addNode(to: &page.items[place]) }
+        for place in page.items.indices where page.items[place].node == nil { addNode(to: &page.items[place]) }
         return page
-
     }
 }

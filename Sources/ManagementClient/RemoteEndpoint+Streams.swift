@@ -29,7 +29,7 @@ extension RemoteEndpoint: StreamInspecting {
     }
 
     /// The clients of each stream; nil if the broker does not know the path.
-    private func clients<Client: Decodable>(
+    private func clients<Client: Decodable & Sendable>(
         _ kind: String, _ scope: String, _ stream: (Client) -> ObjectID
     ) async throws(EndpointError) -> [ObjectID: [Client]]? {
         do throws(EndpointError) {

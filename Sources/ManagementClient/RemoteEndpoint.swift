@@ -1,4 +1,5 @@
 public import ManagementModel
+import NIOCore
 import NIOHTTP1
 public import Proxy
 import Synchronization
@@ -22,6 +23,8 @@ public final class RemoteEndpoint: Inspecting, Administering {
     let links: NodeLinks
     let recent = Mutex(Recent())
     private let known = Mutex<EndpointCapabilities?>(nil)
+    /// The last reply of each type, with the hash of its body.
+    private let decoded = Mutex<[ObjectIdentifier: (hash: Int, value: any Sendable)]>([:])
     let clients = ClientDirectory()
     /// The fields that the broker failed to sort queues by, and when.
     let failedSorts = Mutex<[QueueSortField: ContinuousClock.Instant]>([:])
@@ -181,11 +184,21 @@ public final class RemoteEndpoint: Inspecting, Administering {
     /// Names the vhost of a list in errors: the vhost may not exist, or the user may have no permission in it.
     static func scope(_ vhost: String?) -> String? { vhost.map { "vhost '\($0)'" } }
 
-    func get<Value: Decodable>(
+    func get<Value: Decodable & Sendable>(
         _ path: String, _ resource: String, tag: String
     ) async throws(EndpointError) -> Value {
         let request = Transport.Request(method: .GET, path: path, resource: resource, tagNeeded: tag)
-        return try Transport.decode(try await perform(request), what: resource)
+        let reply = try await perform(request)
+        // An idle broker repeats its answers, and decoding a long list takes a hundred times as long as hashing it.
+        var hasher = Hasher()
+        reply.body.withUnsafeReadableBytes { hasher.combine(bytes: $0) }
+        let (type, hash) = (ObjectIdentifier(Value.self), hasher.finalize())
+        if let last = decoded.withLock({ $0[type] }), last.hash == hash, let value = last.value as? Value {
+            return value
+        }
+        let value: Value = try Transport.decode(reply, what: resource)
+        decoded.withLock { $0[type] = (hash, value) }
+        return value
     }
 
     func send(_ request: Transport.Request) async throws(EndpointError) {

@@ -55,6 +55,19 @@ import Testing
         }
     }
 
+    @Test("a reply is decoded anew unless every byte is as in the last one")
+    func repeatedReplies() async throws {
+        let counts = Mutex([1, 1, 2, 1])
+        try await withEndpoint({ _ in
+            .json(#"{"vhost": "/", "name": "q", "messages": \#(counts.withLock { $0.removeFirst() })}"#)
+        }) { endpoint, _ in
+            for expected in [1, 1, 2, 1] {
+                let queue = try await endpoint.queue(vhost: "/", name: "q")
+                #expect(queue.messages == expected)
+            }
+        }
+    }
+
     @Test("without statistics the connections of all users are listed, or none and why", arguments: [50, 51])
     func connectionsByUser(users: Int) async throws {
         let names = (1...users).map { #"{"name": "u\#($0)"}"# }.joined(separator: ",")
