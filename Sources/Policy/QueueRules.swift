@@ -23,6 +23,9 @@ public struct QueueRules: Hashable, Sendable {
     private let type: String?
     private let arguments: [String: JSONValue]
     private let policy: [String: JSONValue]
+    /// False for a stream, whose limits are its retention and remove segments, not messages. Also false for the many
+    /// queues that have no settings, which saves the look-ups.
+    private let hasQueueSettings: Bool
 
     /// The rules of a queue, with the settings of its policies as the broker reports them.
     public init(_ queue: QueueInfo) {
@@ -32,6 +35,7 @@ public struct QueueRules: Hashable, Sendable {
     /// `policy` has the settings of the policy and the operator policy together.
     public init(type: String?, arguments: [String: JSONValue], policy: [String: JSONValue]) {
         (self.type, self.arguments, self.policy) = (type, arguments, policy)
+        hasQueueSettings = type != "stream" && !(policy.isEmpty && arguments.keys.allSatisfy { $0 == "x-queue-type" })
     }
 
     /// Whose value of a setting holds; nil if the queue has none.
@@ -82,10 +86,9 @@ public struct QueueRules: Hashable, Sendable {
     /// Whether it asks to keep dead letters until their queues confirm them.
     public var wantsAtLeastOnce: Bool { type == "quorum" && text("dead-letter-strategy") == "at-least-once" }
 
-    // The limits of a stream are its retention: they remove segments, not messages.
     private func limit(_ setting: String) -> Int? {
-        type == "stream" ? nil : self[setting]?.integerValue.flatMap { $0 < 0 ? nil : $0 }
+        hasQueueSettings ? self[setting]?.integerValue.flatMap { $0 < 0 ? nil : $0 } : nil
     }
 
-    private func text(_ setting: String) -> String? { type == "stream" ? nil : self[setting]?.stringValue }
+    private func text(_ setting: String) -> String? { hasQueueSettings ? self[setting]?.stringValue : nil }
 }

@@ -18,6 +18,8 @@ public struct ConsoleBroker: Sendable {
     public var probe: (any ConfirmProbing)?
     /// Runs drills on this broker, without crashes.
     public var drills: (any DrillRunning)?
+    /// Called whenever the screen changes, with whether it shows the timeline of the cluster.
+    public var onTimeline: (@Sendable (_ isShown: Bool) -> Void)?
     /// The tunnel through which it is reached.
     package var tunnel: Tunnel?
 

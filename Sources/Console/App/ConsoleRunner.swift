@@ -115,6 +115,7 @@ struct Session {
 
     mutating func run(_ effect: Effect, _ state: inout ConsoleState) {
         if effect == .monitor(.refresh) { workers.refresh() }
+        if case .monitor(.show(let resources)) = effect { broker.onTimeline?(resources.contains(.timeline)) }
         switch effect {
         case .monitor(.show(let resources)) where broker.settings.notify?.pollsEverywhere == true:
             client.send(.show(resources.union(PanelID.overview.resources)))

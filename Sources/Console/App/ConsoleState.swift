@@ -5,9 +5,9 @@ public import Terminal
 /// The whole state of the console at one moment. A pure value: ``update(_:at:)`` changes it, ``render(_:)`` draws it.
 public struct ConsoleState: Sendable {
     /// What it was started with, and the contexts that were added since.
-    public internal(set) var settings: ConsoleSettings
+    @Indirect var settings: ConsoleSettings
     /// What the monitor knows.
-    public internal(set) var monitor: MonitorState
+    @Indirect var monitor: MonitorState
     /// The monitor's time.
     public internal(set) var now: Duration = .zero
     /// The terminal's size.
@@ -17,7 +17,7 @@ public struct ConsoleState: Sendable {
     /// The panel that is open.
     public internal(set) var panel: PanelID
     /// The colours in use.
-    package internal(set) var theme: Theme
+    var theme: Theme
 
     /// The choices that the next console starts with.
     var preferences = Preferences()
@@ -40,14 +40,14 @@ public struct ConsoleState: Sendable {
     /// The bodies that were published last, the newest first.
     var publishedBodies: [String] = []
     /// The last form whose change was not accepted yet.
-    var sentForm: SentForm?
+    @Indirect var sentForm: SentForm?
     /// When ctrl-c was pressed; nil if another key followed.
     var interruptedAt: Duration?
     var status: StatusMessage? { didSet { statusAt = now } }
     /// When the status message appeared.
     private(set) var statusAt: Duration = .zero
     /// Several changes that run one after the other.
-    var bulkRun: BulkRun?
+    @Indirect var bulkRun: BulkRun?
     /// The changes that were sent and not answered, the oldest first.
     var unknownResults: [UnknownResult] = []
     /// The action that ran last. The open dialog belongs to it.
@@ -59,7 +59,7 @@ public struct ConsoleState: Sendable {
     /// The context that the user waits for; meanwhile keys do nothing.
     var opening: ContextOpening?
     /// Finds problems that appear; nil if the user is not told of them, and while another broker is on the screen.
-    var problems: ProblemWatch?
+    @Indirect var problems: ProblemWatch?
     /// The problems of the state on the screen.
     var attention = Attention()
     /// The commands typed so far.
@@ -70,7 +70,7 @@ public struct ConsoleState: Sendable {
     /// Whether tables keep all their columns and are scrolled sideways.
     var showsAllColumns = false
     /// Earlier states of the monitor, to look back.
-    var past = StateHistory()
+    @Indirect var past = StateHistory()
     /// Nil unless the console plays a recording.
     var playback: Playback?
     var follower = ScreenFollower()

@@ -8,7 +8,7 @@ extension ConsoleState {
 
     /// Stores a new state of the monitor. If an earlier state is on the screen, it stays there.
     mutating func receive(_ state: MonitorState) {
-        let endpoint = liveMonitor.endpoint
+        let (endpoint, before) = (liveMonitor.endpoint, monitor)
         past.record(state)
         if past.shownTime == nil {
             monitor = state
@@ -16,7 +16,7 @@ extension ConsoleState {
             if state.wantedQueues.vhost !== pageRequest.vhost { monitor.forgetLists() }
         }
         if state.endpoint != endpoint { cancelDialog(for: state.endpoint) }
-        updateRows()
+        updateRows(hasSameLists: monitor.hasSameLists(as: before))
     }
 
     /// Shows the state of an earlier or later refresh.

@@ -9,6 +9,8 @@ extension ConsoleState {
     static let restTime: Duration = .milliseconds(250)
     /// How often the ages on the screen are updated.
     static let ageStep: Duration = .milliseconds(500)
+    /// What a key or a status message starts is over after this time.
+    private static let settlingTime: Duration = .seconds(6)
 
     /// Applies an event at a time of the monitor's clock, and returns the effects for the runner.
     mutating func update(_ event: ConsoleEvent, at now: Duration) -> [Effect] {
@@ -52,7 +54,18 @@ extension ConsoleState {
     /// When the screen changes without an event: the runner sends a tick no later than then.
     var nextTick: Duration {
         let rested = selectedAt + Self.restTime
-        return rested > now ? min(now + Self.ageStep, rested) : now + Self.ageStep
+        if rested > now { return min(now + Self.ageStep, rested) }
+        guard isCalm, let sampledAt = freshness.sampledAt else { return now + Self.ageStep }
+        return max(now + Self.ageStep, sampledAt + Header.oldAge)
+    }
+
+    /// Whether nothing waits for a time or counts seconds, so that the screen needs to change only with the answers.
+    private var isCalm: Bool {
+        let isIdle = now - max(inputAt, statusAt) > Self.settlingTime && dialog == nil && opening == nil
+        let isLive = monitor.status == .live && !monitor.isPaused && past.shownTime == nil && playback == nil
+        return isIdle && isLive && ![.messages, .contexts, .events].contains(panel) && downNodes.isEmpty
+            && activities.isEmpty && unknownResults.isEmpty && gate.lock.openFor(at: now) == nil
+            && problems?.hasWaiting != true
     }
 
     /// Closes a dialog for a change after the endpoint has changed: the change was meant for the old one.
@@ -62,11 +75,12 @@ extension ConsoleState {
         status = StatusMessage(outcome: .failed, text: "Nothing was sent: the console has switched to \(other).")
     }
 
-    /// Brings the rows up to date with the monitor.
-    mutating func updateRows() {
-        updateList(of: panel)
+    /// Brings the rows up to date with the monitor. With `hasSameLists`, only totals and nodes have changed.
+    mutating func updateRows(hasSameLists: Bool = false) {
+        if !hasSameLists { updateList(of: .queues) }
+        if panel != .queues { updateList(of: panel) }
         for panel in PanelID.all { panel.type.afterAnswer(&self) }
-        updateOverview()
+        updateOverview(hasSameLists: hasSameLists)
         if let detail = openDetail { list.detail.settle(detail.lines) }
     }
 

@@ -23,6 +23,9 @@ extension Header {
         static let shortest: Brevity = [.addresses, .details, .words, .product, .user]
     }
 
+    /// From this age on, even live data is shown with its age.
+    static let oldAge: Duration = .seconds(10)
+
     /// The broker at the left; its problems and the state of the data at the right. The longest form that fits.
     init(_ state: ConsoleState) {
         let forms = Brevity.steps.lazy.map { Header(state, $0) }
@@ -135,7 +138,7 @@ extension Header {
                 state.monitor.cluster.hasHangingLists ? state.panel == .failover : state.monitor.status == .live
             guard isLive, !isStale else { return Piece(text: "▲ stale" + old, role: .warning) }
             // Data that is seldom refreshed is old before it is stale.
-            if let age, age >= .seconds(10) { return Piece(text: "● live,\(old) old", role: .text) }
+            if let age, age >= oldAge { return Piece(text: "● live,\(old) old", role: .text) }
             let interval = brevity.contains(.details) ? "" : " " + Figures.interval(state.freshness.interval)
             return Piece(text: "● live" + interval, role: .good)
         }

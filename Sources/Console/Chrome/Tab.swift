@@ -23,8 +23,8 @@ struct Tab {
     ///
     /// Titles are never shortened. The least needed tabs are left out, but never the open one or the last one.
     static func all(_ state: ConsoleState, width: Int) -> [Tab] {
-        let open = state.panel
-        var tabs = PanelID.all.filter { $0.key != nil && !state.hiddenPanels.contains($0) }.map {
+        let (open, hidden) = (state.panel, state.hiddenPanels)
+        var tabs = PanelID.all.filter { $0.key != nil && !hidden.contains($0) }.map {
             Tab(.show($0), $0.type.title.tab, isOpen: $0 == open, state)
         }
         tabs.append(Tab(.panels, open.key == nil ? open.type.title.tab : "More", isOpen: open.key == nil, state))

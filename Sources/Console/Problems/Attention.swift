@@ -38,24 +38,42 @@ struct Attention: Sendable {
         fileprivate static let lastRank = 4
     }
 
+    /// The loaded queues and their own problems, which change only with the lists.
+    struct Queues: Sendable {
+        private(set) var rows: [QueueRow] = []
+        fileprivate var items: [Item] = []
+
+        init() {}
+
+        init(_ state: ConsoleState) {
+            rows = state.loadedQueues
+            let targets = rows.contains(where: \.lacksConsumer) ? state.monitor.deadLetterQueues(of: rows) : []
+            for row in rows where row.isProblem {
+                if let worst = row.findings.first {
+                    items.append(Item(row, worst, getsDeadLetters: targets.contains(row.id)))
+                }
+            }
+        }
+    }
+
+    private(set) var queues = Queues()
     private(set) var items: [Item] = []
+    /// The objects of the items.
+    private(set) var targets: [ObjectRef] = []
     /// Whether the broker's totals count dropped messages that no polled list explains yet.
     private(set) var hasUnexplainedLoss = false
 
     init() {}
 
-    init(_ state: ConsoleState) { self.init(state, queues: state.loadedQueues) }
+    init(_ state: ConsoleState) { self.init(state.monitor, queues: Queues(state)) }
 
-    init(_ state: ConsoleState, queues: [QueueRow]) {
-        let monitor = state.monitor
+    init(_ monitor: MonitorState, queues loaded: Queues) {
+        self.queues = loaded
+        let queues = loaded.rows
         let exchanges = monitor.recent(monitor.exchanges)?.items
         let channels = monitor.recent(monitor.channels)?.items
         let outages = addNodes(monitor, queues: queues)
-        let deadLetterQueues = queues.contains(where: \.lacksConsumer) ? monitor.deadLetterQueues(of: queues) : []
-        for row in queues where row.isProblem && !outages.contains(row.id) {
-            guard let finding = row.findings.first else { continue }
-            items.append(Item(row, finding, getsDeadLetters: deadLetterQueues.contains(row.id)))
-        }
+        items += outages.isEmpty ? loaded.items : loaded.items.filter { !outages.contains($0.opens.id) }
         let isExplained = addExchanges(exchanges ?? [], publishers: channels ?? [], monitor)
         let isClusterAtFault = items.contains { $0.opens.panel == .nodes && $0.role == .critical }
         let isQueueAtFault = !outages.isEmpty || queues.contains { $0.isRefusing || $0.isDown }
@@ -73,6 +91,7 @@ struct Attention: Sendable {
             }
         }
         items = (0...Item.lastRank).flatMap { rank in items.filter { $0.rank == rank } }
+        targets = items.map(\.opens)
         hasUnexplainedLoss =
             exchanges == nil && !items.contains { $0.opens.panel == .channels && $0.isLoss }
             && monitor.wantedQueues.vhost == nil
@@ -260,17 +279,19 @@ extension MonitorState {
 
 extension ConsoleState {
     /// All loaded queues with their findings, even if their list is filtered.
-    var loadedQueues: [QueueRow] {
+    fileprivate var loadedQueues: [QueueRow] {
         let isFiltered = !queues.filter.isEmpty || queues.problemsOnly || typedFilter != nil
         let isListed = !isFiltered && dialog?.freezesRows != true
         let listed = isListed ? queues.rows.compactMap(\.queueRow) : []
         let unlisted = (isListed ? [] : monitor.queues.value?.items ?? []) + (monitor.counted?.offPage ?? [])
-        let wiring = monitor[.wiring].value
-        return (listed + unlisted.map { QueueRow(listed: $0, self) }).map { row in
-            guard row.queue.consumerDetails == nil, let consumers = wiring?.consumers(of: row.queue) else { return row }
+        let (wiring, context) = (monitor[.wiring].value, QueueContext(self))
+        return (listed + unlisted.map { QueueRow(listed: $0, context) }).map { row in
+            guard row.queue.consumers != 0, row.queue.consumerDetails == nil,
+                let consumers = wiring?.consumers(of: row.queue)
+            else { return row }
             var queue = row.queue
             queue.consumerDetails = consumers
-            return QueueRow(listed: queue, self)
+            return QueueRow(listed: queue, context)
         }
     }
 }

@@ -5,8 +5,7 @@ import Config
 /// - A problem in the first sample of a source was there before, and is not told.
 /// - A problem is told once. It is told again only after it was gone for ``memory``, so one that flaps is not.
 /// - Problems wait until no further one has appeared for one refresh, and are told together. One that has gone by then
-/// is
-///   not told.
+///   is not told.
 /// - At least ``minGap`` passes between two calls.
 struct ProblemWatch: Sendable {
     /// Where problems are found. Each source has its own samples.
@@ -75,6 +74,9 @@ struct ProblemWatch: Sendable {
         guard notify?.isOn == true else { return nil }
         self.since = since
     }
+
+    /// Whether problems have appeared that are not told yet.
+    var hasWaiting: Bool { !waiting.isEmpty }
 
     /// Whether a sample has not been seen yet.
     func isNew(_ source: Source, sampledAt: Duration) -> Bool {

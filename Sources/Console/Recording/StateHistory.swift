@@ -30,6 +30,8 @@ struct StateHistory: Sendable {
     private var open: MonitorState?
     /// The timeline at the last moment.
     private var recording = FailoverRecording()
+    /// The queues at the last moment.
+    private var lastQueues: [QueueInfo]?
     /// The time of the state on the screen; nil while the screen shows the present.
     private(set) var shownTime: Duration?
     /// The newest state, while an older one is on the screen. A replay has none.
@@ -56,7 +58,9 @@ struct StateHistory: Sendable {
     mutating func close() {
         guard var state = open.take() else { return }
         let timeline = state.recording.excerpt(since: recording)
-        let queues = QueueRecord.all(of: state.queues.value?.items ?? [], after: moments.last?.queues ?? [])
+        let (items, earlier) = (state.queues.value?.items ?? [], moments.last?.queues ?? [])
+        let queues = items == lastQueues ? earlier : QueueRecord.all(of: items, after: earlier)
+        lastQueues = items
         recording = state.recording
         (state.history, state.recording, state.timeline.value) = (History(), FailoverRecording(), nil)
         state.recording.precision = recording.precision

@@ -4,7 +4,7 @@ package import Terminal
 ///
 /// A value that is not provided is a blank, 0 is a faint base line, and every value above 0 is coloured.
 package struct FilledChart {
-    private static let levels: [Character] = [" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"]
+    private static let levels: [Unicode.Scalar] = [" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"]
 
     private let values: [Double?]
     private let role: ThemeRole
@@ -35,7 +35,7 @@ package struct FilledChart {
         let left = area.endColumn - heights.count
         for level in 0..<area.rows {
             var line = ""
-            for height in heights { line.append(Self.levels[min(max((height ?? 0) - level * 8, 0), 8)]) }
+            for height in heights { line.unicodeScalars.append(Self.levels[min(max((height ?? 0) - level * 8, 0), 8)]) }
             canvas.put(line, role, column: left, row: area.endRow - 1 - level, on: background)
         }
         for (place, height) in heights.enumerated() where height == 0 {

@@ -60,6 +60,8 @@ struct EventsPanel: Panel {
     private var seenAt: Duration?
     private var told: Set<ClusterTimeline.Event> = []
     private var problems: [Problem.Key: (event: LoggedEvent, goneAt: Duration?)] = [:]
+    /// The problems that were looked at last, if no node had one and none was about to end.
+    private var settled: [Attention.Item]?
 
     /// Newest first.
     private var numbered: [Entry] {
@@ -141,6 +143,7 @@ struct EventsPanel: Panel {
     }
 
     private mutating func see(_ items: [Attention.Item], _ monitor: MonitorState) {
+        guard items != settled || monitor.status != .live else { return }
         let now = monitor.wallClock + monitor.time / .seconds(1)
         var present: [(key: Problem.Key, event: LoggedEvent)] = []
         func note(
@@ -190,6 +193,10 @@ struct EventsPanel: Panel {
                 && present.contains { $0.event.kind == .problem && $0.key.object == key.object }
             if !isReplaced { news.append(end) }
         }
+        let isSettled =
+            problems.count == items.count && present.count == items.count && !isListOld
+            && present.allSatisfy { $0.event.kind == .problem }
+        settled = isSettled ? items : nil
         add(Array(news.prefix(Self.maxAtOnce)))
         guard news.count > Self.maxAtOnce else { return }
         let more = "\(Figures.exact(news.count - Self.maxAtOnce)) more problems began or ended"

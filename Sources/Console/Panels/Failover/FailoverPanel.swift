@@ -152,8 +152,7 @@ struct FailoverPanel: Panel {
     /// with a dialog or the events.
     mutating func update(_ monitor: MonitorState, width: Int, at now: Duration, isAtRest: Bool) {
         let recording = monitor.recording
-        let rows = rows(monitor)
-        if let selected = selection, !rows.contains(where: { $0.id == selected }) { selection = nil }
+        if let selected = selection, !rows(monitor).contains(where: { $0.id == selected }) { selection = nil }
         frozen?.recording.follow(recording)
         // The clock went back: this is another cluster, or it restarted. The frozen timeline does not belong to it.
         if recording.now < (frozen?.recording.now ?? 0) { frozen = nil }

@@ -18,7 +18,8 @@ struct NodeContext: Hashable, Sendable {
     private var nodes: [String: ClusterNode] = [:]
     /// The sides of a partition; nil without one.
     private(set) var partition: String?
-    private var roles: [String: Roles] = [:]
+    /// Nil before they are loaded.
+    private var queues: [QueueInfo]?
     private var lags: [String: Int] = [:]
     private var faults: [FaultState.Link]?
     /// Whether all queues were counted: no filter and no missing permission hides any.
@@ -31,11 +32,8 @@ struct NodeContext: Hashable, Sendable {
         let cluster = monitor.cluster
         for node in cluster.nodes { nodes[node.name] = node }
         partition = cluster.partition
-        if let page = monitor.queues.value {
-            isWhole = Self.isWhole(monitor)
-            for name in nodes.keys.sorted() { roles[name] = Roles() }
-            for queue in page.items { count(queue) }
-        }
+        queues = monitor.queues.value?.items
+        if queues != nil { isWhole = Self.isWhole(monitor) }
         for queue in monitor.leadership.value ?? [] {
             for (node, entries) in queue.lag { lags[node] = max(lags[node] ?? 0, entries) }
         }
@@ -47,16 +45,6 @@ struct NodeContext: Hashable, Sendable {
             && monitor.listedQueues.nameFilter.isEmpty && monitor.counted == nil && monitor.hidden(from: .queues) == nil
     }
 
-    private mutating func count(_ queue: QueueInfo) {
-        let leader = queue.leader ?? queue.node
-        if let leader { roles[leader, default: Roles()].leaders += 1 }
-        for node in queue.members ?? [] where node != leader { roles[node, default: Roles()].followers += 1 }
-        for node in queue.mirrors ?? [] {
-            roles[node, default: Roles()].mirrors += 1
-            if queue.synchronisedMirrors?.contains(node) == true { roles[node, default: Roles()].inSync += 1 }
-        }
-    }
-
     /// The state of a node; nil if it is unknown.
     func state(of node: NodeInfo) -> ClusterNode.State? {
         nodes[node.name]?.state ?? node.running.map { _ in node.state }
@@ -66,7 +54,21 @@ struct NodeContext: Hashable, Sendable {
     func evidence(of node: String) -> String? { nodes[node].flatMap { $0.evidence.isEmpty ? nil : $0.evidence } }
 
     /// The queues that it leads and holds; nil if no queues are loaded.
-    func roles(of node: String) -> Roles? { roles[node] }
+    func roles(of node: String) -> Roles? {
+        guard let queues else { return nil }
+        var roles = Roles()
+        for place in queues.indices {
+            if queues[place].leader ?? queues[place].node == node {
+                roles.leaders += 1
+            } else if queues[place].members?.contains(node) == true {
+                roles.followers += 1
+            }
+            guard queues[place].mirrors?.contains(node) == true else { continue }
+            roles.mirrors += 1
+            if queues[place].synchronisedMirrors?.contains(node) == true { roles.inSync += 1 }
+        }
+        return roles
+    }
 
     /// Entries of the watched quorum queues that it has not written yet; nil if that is unknown.
     func lag(of node: String) -> Int? { lags[node] }

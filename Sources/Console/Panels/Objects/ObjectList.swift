@@ -9,7 +9,7 @@ struct ObjectList: Sendable {
     let panel: PanelID
     /// The loaded objects in the order shown.
     private(set) var rows: [ObjectRow] = []
-    /// The totals of the rows, as text.
+    /// The totals of the rows, as text. Like the next figure, they are made only while the panel is open.
     private(set) var totals = ""
     /// Whether the rows are of more than one vhost.
     private(set) var hasSeveralVhosts = false
@@ -83,11 +83,12 @@ struct ObjectList: Sendable {
             // user does not see.
             if !marks.isEmpty { marks.formIntersection(rows.map(\.ref)) }
         }
-        totals = listing.totals(rows)
         hasSeveralVhosts = rows.contains { $0.ref.id.vhost !== rows[0].ref.id.vhost }
         // A page of queues names the vhosts only if it has several.
         if listing.arranger.sendsFilter { for place in rows.indices { rows[place].showsVhost = hasSeveralVhosts } }
-        longestCells = Table.longestCells(of: rows, in: listing.columns)
+        if panel == state.panel {
+            (totals, longestCells) = (listing.totals(rows), Table.longestCells(of: rows, in: listing.columns))
+        }
         settleSelection()
         if !frozen, let awaited, let row = rows.firstIndex(where: { $0.ref == awaited }) { select(row: row) }
     }

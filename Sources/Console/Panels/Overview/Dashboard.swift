@@ -22,7 +22,8 @@ struct Dashboard: Sendable {
     }
 
     /// The worst first, then the busiest, then the fullest.
-    private(set) var queues: [QueueRow] = []
+    private(set) var queues: [QueueRow] = [] { didSet { queueTargets = queues.map { .queue($0.id) } } }
+    private(set) var queueTargets: [ObjectRef] = []
     /// The queues whose consumers may hold deliveries: the stuck ones first, then those nearest to their prefetch.
     private(set) var unacked: [QueueRow] = []
     /// The exchanges that have traffic or bindings: those that reach no queue first, then the busiest.
@@ -36,7 +37,9 @@ struct Dashboard: Sendable {
 
     init() {}
 
-    init(_ monitor: MonitorState, queues rows: [QueueRow]) {
+    init(_ monitor: MonitorState, queues rows: [QueueRow]) { fill(monitor, rows) }
+
+    private mutating func fill(_ monitor: MonitorState, _ rows: [QueueRow]) {
         queues = Self.ordered(rows, name: \.id) { row in
             let trouble = row.isLosing ? 3 : row.isStalled || row.isRefusing ? 2 : row.isProblem ? 1 : 0
             let traffic = Self.mean(row.points) { $0.hasOnlyCounts ? nil : max($0.publish ?? 0, $0.deliver ?? 0) }
@@ -69,10 +72,11 @@ struct Dashboard: Sendable {
     private mutating func addRoutes(_ monitor: MonitorState) {
         let exchanges = monitor.exchanges.value?.items ?? []
         let wiring = monitor[.wiring].value
+        let targets = Set(wiring?.bindings.values.joined().map(\.destinationID) ?? [])
         var rates: [ObjectRef: Double] = [:]
         var places: [ObjectRef: Int] = [:]
         for exchange in exchanges { rates[.exchange(exchange.id)] = exchange.publishIn?.rate }
-        for (place, row) in queues.enumerated() {
+        for (place, row) in queues.enumerated() where targets.contains(row.id) {
             (rates[.queue(row.id)], places[.queue(row.id)]) = (row.queue.rate(\.publish), place)
         }
         func branches(_ exchange: ExchangeInfo) -> [Branch]? {
@@ -119,15 +123,18 @@ struct Dashboard: Sendable {
     private static func ordered<Item, Name: Comparable>(
         _ items: [Item], name: (Item) -> Name, ranks: (Item) -> [Int]
     ) -> [Item] {
-        items.map { (item: $0, ranks: ranks($0)) }.sorted { left, right in
-            left.ranks == right.ranks
-                ? name(left.item) < name(right.item) : right.ranks.lexicographicallyPrecedes(left.ranks)
-        }.map(\.item)
+        let (names, ranks) = (items.map(name), items.map(ranks))
+        return items.indices.sorted {
+            ranks[$0] == ranks[$1] ? names[$0] < names[$1] : ranks[$1].lexicographicallyPrecedes(ranks[$0])
+        }.map { items[$0] }
     }
 
     private static func mean<Point>(_ points: Ring<Point>, _ figure: (Point) -> Double?) -> Double? {
-        let values = points.suffix(meanSamples).compactMap(figure)
-        return values.isEmpty ? nil : values.reduce(0, +) / Double(values.count)
+        var (sum, count) = (0.0, 0.0)
+        for point in points.suffix(meanSamples) {
+            if let value = figure(point) { (sum, count) = (sum + value, count + 1) }
+        }
+        return count == 0 ? nil : sum / count
     }
 
     /// 0 for nothing, and one more for each doubling.

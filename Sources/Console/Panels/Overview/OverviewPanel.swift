@@ -117,7 +117,7 @@ struct OverviewPanel: Panel {
     /// The selected row of a box; by default the first.
     private static func selection(in box: DashboardBox, _ state: ConsoleState) -> ObjectRef? {
         let (targets, chosen) = (box.view(state).targets, state[Self.self].chosenRows[box])
-        return targets.first { $0 == chosen } ?? targets.first
+        return chosen.flatMap { targets.contains($0) ? $0 : nil } ?? targets.first
     }
 
     private static func slots(of box: DashboardBox, _ state: ConsoleState) -> [Slot] {
@@ -273,9 +273,8 @@ extension ConsoleState {
     }
 
     /// Finds the problems for the header, and makes the rows of the overview if it is open.
-    mutating func updateOverview() {
-        let rows = loadedQueues
-        attention = Attention(self, queues: rows)
+    mutating func updateOverview(hasSameLists: Bool = false) {
+        attention = Attention(monitor, queues: hasSameLists ? attention.queues : Attention.Queues(self))
         var own = self[OverviewPanel.self]
         if past.shownTime == nil {
             own.clock.see(attention.items, monitor)
@@ -284,8 +283,8 @@ extension ConsoleState {
             own.traffic = TrafficLog()
             own.traffic.record(monitor, waiting: ConfirmSummary(monitor)?.waiting)
         }
-        if panel == .overview {
-            let old = own.dashboard
+        if panel == .overview, !hasSameLists {
+            let (old, rows) = (own.dashboard, attention.queues.rows)
             let unlisted = own.unlisted(among: rows, self)
             own.dashboard = Dashboard(monitor, queues: rows + unlisted)
             if dialog?.freezesRows == true { own.dashboard.keepOrder(of: old) }

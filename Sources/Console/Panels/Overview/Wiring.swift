@@ -86,9 +86,9 @@ extension MonitorState {
         let wiring = self[.wiring].value
         var targets: Set<QueueID> = []
         var seen: Set<[String?]> = []
-        for source in sources.map(\.queue) where source.consumers != 0 || Delay(source) == nil {
-            let rules = QueueRules(source)
-            guard let exchange = rules.deadLetterExchange,
+        for row in sources {
+            let (source, rules) = (row.id, QueueRules(row.queue))
+            guard let exchange = rules.deadLetterExchange, row.queue.consumers != 0 || Delay(row.queue) == nil,
                 seen.insert([source.vhost, exchange, rules.deadLetterKey]).inserted
             else { continue }
             if exchange.isEmpty, let key = rules.deadLetterKey {
@@ -97,7 +97,7 @@ extension MonitorState {
             let bindings = (wiring?.bindings(from: ObjectID(vhost: source.vhost, name: exchange)) ?? [])
                 .filter { $0.destinationType == .queue }
             // An exchange that feeds the source routes other messages too, so there the key decides.
-            let isShared = bindings.contains { $0.destinationID == source.id }
+            let isShared = bindings.contains { $0.destinationID == source }
             targets.formUnion(
                 bindings.filter { !isShared || $0.routingKey == rules.deadLetterKey }.map(\.destinationID))
         }

@@ -53,6 +53,16 @@ extension MonitorState {
     /// Whether only the counts of a listed queue are known.
     func hasOnlyCounts(of id: QueueID) -> Bool { counted.map { $0.readAt[id] == nil } ?? false }
 
+    /// Whether the lists are the same as in the previous state, with all that the rows of the queues are made of.
+    func hasSameLists(as old: MonitorState) -> Bool {
+        history.queueUpdates == old.history.queueUpdates && queues.sampledAt == old.queues.sampledAt
+            && listedQueues == old.listedQueues && queues.value == old.queues.value
+            && queue.value?.id == old.queue.value?.id
+            && queue.value?.consumerDetails == old.queue.value?.consumerDetails
+            && exchanges.sampledAt == old.exchanges.sampledAt && channels.sampledAt == old.channels.sampledAt
+            && self[.logQueues].value == old[.logQueues].value && self[.wiring].value == old[.wiring].value
+    }
+
     /// When the oldest counts in the list of queues were read.
     var queuesCountedAt: Duration? {
         let isMixed = counted?.counts.missing.isEmpty == false
@@ -63,10 +73,15 @@ extension MonitorState {
 extension QueueRow {
     /// A listed queue. Counts alone give no findings: a queue without consumers may be a delay queue or a stream.
     convenience init(listed queue: QueueInfo, _ state: ConsoleState, replicas: [ReplicaStatus] = []) {
-        let monitor = state.monitor
+        self.init(listed: queue, QueueContext(state), replicas: replicas)
+    }
+
+    convenience init(listed queue: QueueInfo, _ context: QueueContext, replicas: [ReplicaStatus] = []) {
+        let readAt = context.readAt?[queue.id]
+        // A row of a counted list gets its newest point when it is read, after the list.
         self.init(
-            queue, seen: monitor.history.queue(queue.id), replicas: replicas,
-            hasOnlyCounts: queue.state == nil && monitor.hasOnlyCounts(of: queue.id), on: monitor,
-            isMarkedLossy: state.settings.context?.lossyQueues.contains { $0.matches(queue.name) } == true)
+            queue, seen: context.history.queue(queue.id), at: max(context.listedAt, readAt ?? .zero),
+            replicas: replicas,
+            hasOnlyCounts: queue.state == nil && context.readAt != nil && readAt == nil, in: context)
     }
 }

@@ -41,8 +41,10 @@ struct Discard: Hashable, Sendable {
     /// dead-letter target if it is known not to exist.
     init?(_ queue: QueueInfo, seen points: Ring<QueuePoint>, isIntended: Bool, missingTarget: () -> String?) {
         guard !queue.isStream, let ready = queue.messagesReady else { return nil }
-        let (rules, balance) = (QueueRules(queue), Balance(queue, points))
+        let rules = QueueRules(queue)
         let fill = Fill(queue, rules)
+        guard ready > 0 || fill != nil || rules.messageTTL != nil else { return nil }
+        let balance = Balance(queue, points)
         if let fill, let rate = fill.isAtLimit ? balance.meanRate : balance.steadyRate(share: 0.05) {
             (cause, perSecond) = (.full(fill.limit), rate)
         } else if let rate = balance.expiryRate(ready: ready, ttl: rules.messageTTL),

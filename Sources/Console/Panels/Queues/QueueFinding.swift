@@ -1,7 +1,6 @@
 import ManagementModel
 import MessagesModel
 import Monitor
-import Pattern
 import Policy
 
 /// Something about a queue that deserves attention.
@@ -60,19 +59,19 @@ enum QueueFinding: Hashable, Sendable {
     /// The smallest change per second that counts as a trend.
     private static let leastTrend = 0.5
 
-    /// All findings about one queue, the most serious first. `monitor` tells what surrounds the queue.
+    /// All findings about one queue, the most serious first.
     static func all(
         of queue: QueueInfo, limit: UnackedLimit?, seen points: Ring<QueuePoint>, replicas: [ReplicaStatus] = [],
-        on monitor: MonitorState? = nil, isMarkedLossy: Bool = false
+        in context: QueueContext? = nil
     ) -> [QueueFinding] {
         // A tail holds its deliveries while the user reads a message.
         if queue.name.hasPrefix(TailOrder.queuePrefix) { return [] }
         var findings: [QueueFinding] = []
         if let state = queue.state, !QueueRow.worksInState(state) { findings.append(.down(state: state)) }
         if let stalled = stalled(queue, limit, points) { findings.append(stalled) }
-        let collectsLog = monitor?[.logQueues].value?.contains(queue.id) == true
-        let isLossy = collectsLog || isMarkedLossy
-        let discard = Discard(queue, seen: points, isIntended: isLossy) { monitor?.missingDeadLetterTarget(of: queue) }
+        let collectsLog = context?.logQueues.contains(queue.id) == true
+        let isLossy = collectsLog || context?.isMarkedLossy(queue.name) == true
+        let discard = Discard(queue, seen: points, isIntended: isLossy) { context?.missingDeadLetterTarget(queue) }
         if let discard, discard.perSecond != nil { findings.append(.discards(discard)) }
         let lags = MemberLag.all(replicas)
         if !lags.isEmpty { findings.append(.lagging(lags, members: replicas.count)) }

@@ -1,11 +1,12 @@
 import ManagementModel
 import Monitor
+import Pattern
 
 /// A queue with its findings. They are computed once for each answer, not for each frame.
 ///
 /// A class, because a queue has many figures, which a structure would copy whenever rows are sorted or filtered.
 final class QueueRow: Sendable {
-    var id: QueueID { queue.id }
+    let id: QueueID
     /// The queue as the broker reports it.
     let queue: QueueInfo
     /// How many deliveries its consumers may hold together; `nil` if that is unknown.
@@ -17,19 +18,16 @@ final class QueueRow: Sendable {
     let seenAt: Duration
 
     init(
-        _ queue: QueueInfo, seen points: Ring<QueuePoint>, replicas: [ReplicaStatus] = [], hasOnlyCounts: Bool = false,
-        on monitor: MonitorState? = nil, isMarkedLossy: Bool = false
+        _ queue: QueueInfo, seen points: Ring<QueuePoint>, at time: Duration = .zero, replicas: [ReplicaStatus] = [],
+        hasOnlyCounts: Bool = false, in context: QueueContext? = nil
     ) {
-        (self.queue, self.points) = (queue, points)
-        // A row of a counted list gets its newest point when it is read, after the list.
-        seenAt = max(monitor?.queues.sampledAt ?? monitor?.time ?? .zero, monitor?.counted?.readAt[queue.id] ?? .zero)
+        (id, self.queue, self.points, seenAt) = (queue.id, queue, points, time)
         unackedLimit = UnackedLimit(queue.consumerDetails)
         findings =
             hasOnlyCounts
             ? []
             : QueueFinding.all(
-                of: queue, limit: unackedLimit, seen: points, replicas: replicas, on: monitor,
-                isMarkedLossy: isMarkedLossy)
+                of: queue, limit: unackedLimit, seen: points, replicas: replicas, in: context)
     }
 
     /// Whether the queue needs attention.
@@ -71,6 +69,27 @@ final class QueueRow: Sendable {
         case .unlimited: return queue.messagesUnacknowledged == 0 ? count : count + "/∞"
         case .messages(let limit): return limit == 0 ? count : count + "/" + Figures.count(limit)
         }
+    }
+}
+
+/// What the findings need beyond a queue's own figures. It is gathered once for a whole list.
+final class QueueContext {
+    let history: History
+    let listedAt: Duration
+    /// When each row was read by itself; nil unless the list was made from counts.
+    let readAt: [QueueID: Duration]?
+    let logQueues: Set<QueueID>
+    let isMarkedLossy: (_ name: String) -> Bool
+    let missingDeadLetterTarget: (QueueInfo) -> String?
+
+    init(_ state: ConsoleState) {
+        let (monitor, lossy) = (state.monitor, state.settings.context?.lossyQueues ?? [])
+        (history, listedAt, readAt) = (
+            monitor.history, monitor.queues.sampledAt ?? monitor.time, monitor.counted?.readAt
+        )
+        logQueues = monitor[.logQueues].value ?? []
+        isMarkedLossy = { name in lossy.contains { $0.matches(name) } }
+        missingDeadLetterTarget = monitor.missingDeadLetterTarget
     }
 }
 

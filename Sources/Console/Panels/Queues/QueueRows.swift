@@ -121,12 +121,13 @@ enum QueueRows {
     static let sortFields = all.filter(\.plain.isShown).map(\.sortField)
 
     static func rows(_ queues: [QueueInfo], _ state: ConsoleState) -> [Row<QueueRow>] {
-        let detail = state.monitor.queue.value
+        let (selected, consumers) = (state.monitor.queue.value?.id, state.monitor.queue.value?.consumerDetails)
+        let context = QueueContext(state)
         return queues.map { queue in
             var queue = queue
             // Only the detail of the selected queue has consumers.
-            if queue.id == detail?.id, let consumers = detail?.consumerDetails { queue.consumerDetails = consumers }
-            let row = QueueRow(listed: queue, state)
+            if let consumers, queue.id == selected { queue.consumerDetails = consumers }
+            let row = QueueRow(listed: queue, context)
             // The row gets no words: the listing makes them for the selected queue only.
             return Row(
                 .queue(queue.id), row, role: row.isProblem ? (row.isLosing ? .critical : .warning) : .dim,
@@ -162,11 +163,11 @@ enum QueueRows {
 
     /// The totals of the listed queues, not of the whole broker. A queue without figures adds nothing.
     static func totals(_ rows: [ObjectRow]) -> String {
-        func sum(_ figure: KeyPath<QueueInfo, Int?>) -> Int? {
-            let figures = rows.compactMap { $0.queue?[keyPath: figure] }
+        func sum(_ figure: (QueueRow) -> Int?) -> Int? {
+            let figures = rows.compactMap { $0.queueRow.flatMap(figure) }
             return figures.isEmpty && !rows.isEmpty ? nil : figures.reduce(0, &+)
         }
-        let (ready, unacked) = (sum(\.messagesReady), sum(\.messagesUnacknowledged))
+        let (ready, unacked) = (sum(\.queue.messagesReady), sum(\.queue.messagesUnacknowledged))
         return "ready \(Figures.count(ready))  unacked \(Figures.count(unacked))"
     }
 

@@ -74,9 +74,6 @@ struct QueuesPanel: Panel {
         QueueDetailView.draw(ref, state, &canvas)
     }
 
-    /// The overview shows the list too, and it must not keep the queues of the previous vhost.
-    static func afterAnswer(_ state: inout ConsoleState) { if state.panel != .queues { state.updateList(of: .queues) } }
-
     /// Requests the selected queue by itself once the selection rests: only that answer has its consumers.
     static func afterEvent(_ state: inout ConsoleState) -> [Effect] {
         let wanted = state.queueToRead

@@ -21,7 +21,7 @@ struct AttentionBox: BoxView {
     }
 
     var wantedRows: Int { max(1, trouble.count + items.count * height) }
-    var targets: [ObjectRef] { items.map(\.opens) }
+    var targets: [ObjectRef] { state.attention.targets }
 
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot] {
         rows(size, from: trouble.count, height: height, selected: selected)

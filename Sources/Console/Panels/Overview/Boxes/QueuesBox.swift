@@ -11,7 +11,7 @@ struct QueuesBox: BoxView {
     init(_ state: ConsoleState) { (self.state, queues) = (state, state[OverviewPanel.self].dashboard.queues) }
 
     var wantedRows: Int { 1 + queues.count }
-    var targets: [ObjectRef] { queues.map { .queue($0.id) } }
+    var targets: [ObjectRef] { state[OverviewPanel.self].dashboard.queueTargets }
     var isStale: Bool { state.monitor.queues.isStale }
 
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot] { rows(size, from: 1, selected: selected) }
@@ -73,7 +73,7 @@ struct QueuesBox: BoxView {
     ) -> BoxColumn<QueueRow> {
         let end = state.viewedAt
         let top = FilledChart.roundTop(
-            of: rows.flatMap { $0.points.filter { end - $0.time <= TimeSeries.span }.map(figure) })
+            of: rows.flatMap { $0.points.reversed().prefix { end - $0.time <= TimeSeries.span }.map(figure) })
         var column = BoxColumn<QueueRow>("\(title) 0–\(Figures.scale(top))", width: 12, need: need) {
             row, area, canvas in
             let values = row.values(figure, endingAt: end)(area.columns)
@@ -143,7 +143,7 @@ extension QueueRow {
     }
 
     fileprivate func values(_ figure: @escaping (QueuePoint) -> Double?, endingAt end: Duration) -> (Int) -> [Double?] {
-        let known = points.filter { !$0.hasOnlyCounts || figure($0) != nil }
+        let known = points.lazy.filter { !$0.hasOnlyCounts || figure($0) != nil }
         return { TimeSeries.buckets(known, time: \.time, value: figure, end: end, count: $0) }
     }
 }
