@@ -103,6 +103,14 @@ public final class ClientChannel: @unchecked Sendable {
         wire.eventLoop.scheduleTask(in: .nanoseconds(Int64(clamping: delay))) { [self] in work(self) }
     }
 
+    /// Runs work on the loop at the next multiple of an interval. So clients with the same interval wake up together, and
+    /// a node stores their messages with one sync.
+    package func onBeat(of interval: Duration, _ work: @escaping @Sendable (ClientChannel) -> Void) {
+        let length = UInt64(TimeAmount(interval).nanoseconds)
+        let beat = NIODeadline.uptimeNanoseconds((NIODeadline.now().uptimeNanoseconds / length + 1) * length)
+        wire.eventLoop.scheduleTask(deadline: beat) { [self] in work(self) }
+    }
+
     // MARK: On the loop
 
     /// Sends a method and passes its reply to a callback, for callers that must stay on the event loop. The callback

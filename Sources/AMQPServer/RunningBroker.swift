@@ -56,7 +56,7 @@ public final class RunningBroker: Sendable {
             return RunningBroker(
                 driver: driver, group: group, listeners: listeners,
                 endpoint: EmbeddedEndpoint(
-                    loop: driver, address: configuration.name, version: configuration.version,
+                    loop: driver, address: configuration.name,
                     listeners: listeners.map { $0.description(node: configuration.name) }),
                 recovered: recovered)
         } catch {

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Audit
+import Broker
 import Config
 import Console
 import Foundation
@@ -72,7 +73,7 @@ struct AuditCommand: AsyncParsableCommand {
         case .json: print(try report.json.printableJSON())
         case .sarif:
             let uri = file?.addingPercentEncoding(withAllowedCharacters: .urlPathAllowed) ?? report.source
-            print(try report.sarif(version: BrokerOptions.version, uri: uri).printableJSON())
+            print(try report.sarif(version: NodeConfiguration.version, uri: uri).printableJSON())
         }
         guard let level = Severity(rawValue: failOn.rawValue) else { return }
         if report.grade == nil || report.findings.contains(where: { $0.severity >= level }) {

@@ -12,9 +12,6 @@ import Terminal
 
 /// The options of every command that starts a broker.
 struct BrokerOptions: ParsableArguments {
-    /// The program's version.
-    static let version = "0.1.0"
-
     @Option(
         help: "Nodes, 1 to 7. Several make a cluster in this process; more than half must be up for any to serve.")
     var nodes: Int?
@@ -111,13 +108,17 @@ struct BrokerOptions: ParsableArguments {
         }
     }
 
+    /// No option: only the demo sets it.
+    var quorumLogBytes: Int?
+
     var nodeCount: Int { nodes ?? 1 }
 
     /// The settings of a node and of its management API. Both report their events to the log, if there is one.
     func settings(users: Users, _ log: EventLog?) -> (node: NodeConfiguration, management: ManagementSettings) {
         var management = ManagementSettings(hostNames: httpHosts)
         var node = NodeConfiguration(
-            users: users, memoryLimit: memoryLimitMiB << 20, seed: .random(in: .min ... .max), version: Self.version)
+            users: users, memoryLimit: memoryLimitMiB << 20, seed: .random(in: .min ... .max))
+        if let quorumLogBytes { node.quorumLogBytes = quorumLogBytes }
         node.memoryElsewhere = { [bodies = management.bodies] in bodies.bytes }
         if let log {
             node.report = { log.note($0, of: $1) }

@@ -30,7 +30,7 @@ struct ConsoleSession {
         try await Self.onScreen { [contexts] in
             var options = ConsoleOptions(actionLog: log)
             options.otherBrokers = { other throws(EndpointError) in try await other.definitions() }
-            (options.drills, options.recording) = (ScratchCluster(version: BrokerOptions.version), writer)
+            (options.drills, options.recording) = (ScratchCluster(), writer)
             return try ConsoleRunner(broker: first, options: options, open: contexts.open).run()
         }
     }

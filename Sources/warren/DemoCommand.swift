@@ -29,6 +29,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         settings.isEmbedded = true
         var broker = broker
         broker.nodes = broker.nodes ?? 3
+        broker.quorumLogBytes = Self.quorumLogBytes
         broker.faults = broker.nodeCount > 1
         let log = EventLog.ofConsole()
         defer { log?.finish() }
@@ -48,9 +49,10 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         endpoint.onPurge = { vhost, queue in if vhost == "/" { workload.purged(queue) } }
         let traffic = Task { await workload.run() }
         settings.amqpAddress = running.amqpDescription
-        let embedded = ConsoleBroker(
+        var embedded = ConsoleBroker(
             endpoints: [endpoint], settings: settings, interval: display.interval ?? .seconds(1),
             mover: try running.mover(), drills: try running.drills())
+        embedded.onTimeline = workload.timeline
         let session = ConsoleSession(broker: embedded, display: display)
         let end = await Result {
             if Screen.isAvailable { try await session.run() } else { try await Self.printOverview(session, workload) }
@@ -61,6 +63,8 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         try end.get()
     }
 
+    /// The shop's quorum queues hold few messages, so frequent snapshots cost little and save most of the demo's memory.
+    private static let quorumLogBytes = 1 << 20
     /// How long the demo watches its traffic without a terminal.
     private static let watching = Duration.seconds(6)
     /// How long the first message may take on a busy machine.

@@ -134,7 +134,7 @@ struct DrillCommand: ParsableCommand {
             (options.duration, options.measuring) = (.seconds(duration), .seconds(measure))
             options.seed = seed ?? options.seed
             let (target, endpoints) = try target()
-            let scratch = ScratchCluster(version: BrokerOptions.version, options: options)
+            let scratch = ScratchCluster(options: options)
             let risk = "nodes may be down, and queues warren.drill.* may be left"
             let end = await Result {
                 try await StopSignals.run(cleaningUpWithin: Self.cleanupPatience, else: risk) { [options] in

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Broker
 import Config
 import Console
 
@@ -13,7 +14,7 @@ struct WarrenCommand: AsyncParsableCommand {
             warren --context production         a broker that you have saved
             warren                              an empty broker of its own
             """,
-        version: "warren \(BrokerOptions.version)",
+        version: "warren \(NodeConfiguration.version)",
         subcommands: [
             ConsoleCommand.self, DemoCommand.self, ServeCommand.self, SnapshotCommand.self, RecordCommand.self,
             ReplayCommand.self, DefinitionsCommand.self, MessagesCommand.self,

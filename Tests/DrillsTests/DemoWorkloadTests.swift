@@ -110,6 +110,16 @@ struct DemoWorkloadTests {
         #expect(counts.lost == 0 && counts.duplicated == 0, "\(counts)")
     }
 
+    @Test("the publishers send every 10 ms only once the timeline was shown, and go on so under the next dialog")
+    func beat() {
+        let beat = DemoBeat()
+        let intervals = [false, true, false].map { isWatched in
+            beat.set(isWatched: isWatched)
+            return beat.interval
+        }
+        #expect(intervals == [.milliseconds(100), .milliseconds(10), .milliseconds(10)])
+    }
+
     @Test("a queue of an older demo is reported, and not declared again for ever")
     func conflict() async throws {
         let broker = try await RunningBroker.start()

@@ -66,7 +66,7 @@ struct LoadTests {
         #expect(report.confirmed == (window > 0 ? report.published : 0))
         #expect((report.confirmLatency != nil) == (window > 0))
         #expect(report.deliveryLatency != nil)
-        #expect(report.product == "Warren 0.1.0")
+        #expect(report.product == "Warren \(NodeConfiguration.version)")
     }
 
     @Test("every publish of a transaction is committed, also of the last one", arguments: [1, 7, 1000])

@@ -1,6 +1,7 @@
 import AMQP
 import AMQPClient
 import AMQPServer
+import Broker
 import ManagementClient
 import ManagementModel
 import ManagementServer
@@ -68,7 +69,7 @@ import Testing
         try await withEndpoint(way) { endpoint, _ in
             let capabilities = try await endpoint.capabilities()
             #expect(capabilities.product == .warren)
-            #expect(capabilities.version == "0.1.0")
+            #expect(capabilities.version == NodeConfiguration.version)
             #expect(try await endpoint.nodes().map(\.name) == ["warren1@localhost"])
             #expect(try await endpoint.vhosts().map(\.name) == ["/"])
         }

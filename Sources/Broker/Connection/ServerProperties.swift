@@ -18,11 +18,11 @@ extension Node {
                 "authentication_failure_close": .boolean(true),
             ]),
             "cluster_name": .string(clusterName),
-            "information": .string("Warren \(configuration.version). Licensed under the Apache License 2.0"),
+            "information": .string("Warren \(NodeConfiguration.version). Licensed under the Apache License 2.0"),
             "platform": .string("Swift"),
             "product": .string("RabbitMQ"),
             "version": .string(Overview.compatibleVersion),
-            "warren_version": .string(configuration.version),
+            "warren_version": .string(NodeConfiguration.version),
         ]
     }
 }

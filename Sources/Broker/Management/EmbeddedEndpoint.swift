@@ -11,7 +11,6 @@ public struct EmbeddedEndpoint: Inspecting, Administering {
     let cluster: (any ClusterAccess)?
     /// The endpoint's name on the screen.
     public let address: String
-    private let version: String
     /// Where a single node accepts clients.
     let listeners: [Listener]
     /// The user that the endpoint acts for; nil for the program that runs the broker, which may do everything.
@@ -22,20 +21,19 @@ public struct EmbeddedEndpoint: Inspecting, Administering {
     /// Makes the endpoint of the node on `loop`, shown as `address`. A cluster member needs `cluster`, a single node
     /// `listeners`.
     public init(
-        loop: any NodeLoop, address: String, version: String, cluster: (any ClusterAccess)? = nil,
+        loop: any NodeLoop, address: String, cluster: (any ClusterAccess)? = nil,
         listeners: [Listener] = []
     ) {
         self.loop = loop
         self.listeners = listeners
         self.cluster = cluster
         self.address = address
-        self.version = version
     }
 
     /// What the embedded engine can do.
     /// - Throws: Never.
     public func capabilities() async throws(EndpointError) -> EndpointCapabilities {
-        var capabilities = EndpointCapabilities.embedded(version: version)
+        var capabilities = EndpointCapabilities.embedded(version: NodeConfiguration.version)
         capabilities.injectsFaults = cluster?.injectsFaults ?? false
         capabilities.recordsTimeline = cluster != nil
         return capabilities

@@ -158,9 +158,8 @@ enum Limits {
     static let quorumResumed = 1024
     /// Prefetch of a consumer with automatic acknowledgement.
     static let quorumAutomaticAckWindow = 1024
-    /// A quorum queue writes a snapshot when its log is larger than this and than twice the queue's contents. Its
-    /// newest log entries stay for members that lag: at most this many, with at most this many bytes.
-    static let quorumLogBytes = 8_388_608
+    /// After a snapshot, a quorum queue keeps its newest log entries for members that lag: at most this many, with at
+    /// most this many bytes.
     static let quorumEntriesKept: UInt64 = 256
     static let quorumKeptBytes = 1_048_576
     /// Flow-control window of a relay between two nodes, in each direction.

@@ -3,6 +3,9 @@ public import Journal
 
 /// The settings of a node.
 public struct NodeConfiguration {
+    /// Warren's version, for clients, management and `warren --version`. The changelog's first heading has it too.
+    public static let version = "0.2.0"
+
     /// Name in the cluster, as in "warren1@localhost".
     public var name: String
     /// Who may log in, besides the users that the broker has stored.
@@ -29,6 +32,8 @@ public struct NodeConfiguration {
     public var clockOffset: UInt64 = 0
     /// How much a segment of the journal holds before the next one is begun, bytes.
     public var segmentBytes = Journal.segmentBytes
+    /// A quorum queue writes a snapshot when its log has more bytes than this, and than twice the queue's contents.
+    public var quorumLogBytes = 8 << 20
     /// Approximate bytes of one slice of a quorum queue's snapshot. One slice is written per tick; until the last one
     /// the queue applies no commands.
     public var snapshotSliceBytes = 1 << 19
@@ -45,14 +50,12 @@ public struct NodeConfiguration {
     /// Seed of the node's random numbers, as in names that the broker makes up. It must differ between nodes and
     /// between runs.
     public var seed: UInt64
-    /// The broker's version, for clients and management.
-    public var version: String
 
     /// RabbitMQ's default user and acknowledgement timeout, one GiB of memory and no durability, unless set otherwise.
     public init(
         name: String = "warren1@localhost", users: Users = Users(),
         memoryLimit: Int = 1 << 30, deliveryAckTimeout: UInt64? = 1_800_000, connectionLimit: Int? = nil,
-        storage: any Storage = VolatileStorage(), seed: UInt64, version: String = "0.1.0"
+        storage: any Storage = VolatileStorage(), seed: UInt64
     ) {
         self.name = name
         self.users = users
@@ -61,6 +64,5 @@ public struct NodeConfiguration {
         self.connectionLimit = connectionLimit
         self.storage = storage
         self.seed = seed
-        self.version = version
     }
 }

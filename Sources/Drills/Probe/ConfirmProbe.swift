@@ -186,17 +186,18 @@ private final class ProbeRun: Sendable {
             return error
         }
         let template = PublishTemplate(exchange: "", routingKey: queue, properties: BasicProperties(deliveryMode: 2))
-        repeat {
-            if let failure = tally.failure.withLock({ $0 }) { return failure }
-            channel.onLoop { channel in
-                guard tally.unconfirmed.count < Self.maxUnconfirmed, channel.isWritable else { return }
-                let number = self.ledger.withLock { $0.publish() }
-                tally.lastTag += 1
-                tally.unconfirmed.append((tally.lastTag, number))
-                Array(String(number).utf8).withUnsafeBytes { channel.publish(template, body: $0) }
-            }
-        } while (try? await Task.sleep(for: ProbeReading.interval)) != nil
-        return nil
+        @Sendable func beat(_ channel: ClientChannel) {
+            guard !tally.isOver else { return }
+            channel.onBeat(of: ProbeReading.interval, beat)
+            guard tally.unconfirmed.count < Self.maxUnconfirmed, channel.isWritable else { return }
+            let number = ledger.withLock { $0.publish() }
+            tally.lastTag += 1
+            tally.unconfirmed.append((tally.lastTag, number))
+            Array(String(number).utf8).withUnsafeBytes { channel.publish(template, body: $0) }
+        }
+        channel.onLoop(beat)
+        defer { channel.onLoop { _ in tally.isOver = true } }
+        return await tally.failures.stream.first { _ in true }
     }
 
     private func listen(to channel: ClientChannel, _ route: ProbeLedger.Route, _ tally: Tally) {
@@ -212,13 +213,14 @@ private final class ProbeRun: Sendable {
         channel.onEnd = { tally.fail($0) }
     }
 
-    /// The state of one channel. Except for `failure` it is used only on the connection's event loop.
+    /// The state of one channel. Except for `failures` it is used only on the connection's event loop.
     private final class Tally: @unchecked Sendable {
         var lastTag: UInt64 = 0
         var unconfirmed: [(tag: UInt64, number: Int)] = []
         var refusals = 0
-        let failure = Mutex<ClientError?>(nil)
+        var isOver = false
+        let failures = AsyncStream.makeStream(of: ClientError.self)
 
-        func fail(_ error: ClientError) { failure.withLock { $0 = $0 ?? error } }
+        func fail(_ error: ClientError) { failures.continuation.yield(error) }
     }
 }

@@ -11,17 +11,16 @@ package struct ScratchCluster: DrillRunning {
     /// Short enough to wait for, and longer than the drill `acks` holds a delivery in its other steps.
     private static let ackTimeout = Duration.seconds(3)
 
-    private let version: String
     private let options: DrillOptions
 
-    package init(version: String, options: DrillOptions = DrillOptions()) {
-        (self.version, self.options) = (version, options)
+    package init(options: DrillOptions = DrillOptions()) {
+        self.options = options
     }
 
     package func run(_ drill: Drill, progress: @escaping @Sendable (DrillReport) -> Void) async -> DrillReport {
         var report = DrillReport(drill)
         do {
-            var node = NodeConfiguration(seed: options.seed, version: version)
+            var node = NodeConfiguration(seed: options.seed)
             if drill == .acks { node.deliveryAckTimeout = UInt64(Self.ackTimeout / .milliseconds(1)) }
             let cluster = try await RunningCluster.start(ClusterOptions(allowsFaults: true), template: node)
             let nodes = Result { try cluster.amqpAddresses.map { try AMQPURI("amqp://\($0)") } }

@@ -2,8 +2,8 @@ internal import AMQP
 internal import AMQPClient
 internal import Synchronization
 
-/// One consumer of a flow: records its deliveries, rejects flawed orders, and acknowledges the others after a short
-/// time. In trouble it acknowledges slowly or never.
+/// One consumer of a flow: records its deliveries, rejects flawed orders, and acknowledges the others after one or
+/// two beats. In trouble it acknowledges slowly or never.
 struct DemoConsumer: Sendable {
     let flow: DemoFlow
     let books: DeliveryAudits
@@ -18,8 +18,6 @@ struct DemoConsumer: Sendable {
         self.topology = topology
     }
 
-    /// Time between two acknowledgements, nanoseconds. A delivery is held for one to two intervals.
-    private static let interval: UInt64 = 50_000_000
     /// The reply code with which a broker closes a connection at an operator's request (AMQP 0-9-1 §1.2).
     private static let connectionForced: UInt16 = 320
 
@@ -130,7 +128,7 @@ struct DemoConsumer: Sendable {
                 held.removeFirst(ripe)
             }
             ripe = held.count
-            channel.onBeat(of: DemoConsumer.interval) { [self] in tick($0) }
+            channel.onBeat(of: DemoBeat.calm) { [self] in tick($0) }
         }
     }
 }

@@ -119,11 +119,3 @@ struct DemoLine: Sendable {
         }
     }
 }
-
-extension ClientChannel {
-    /// Runs `work` at the next multiple of `interval`, in nanoseconds. So all clients of the demo wake up together, and
-    /// a node stores their messages with one sync.
-    func onBeat(of interval: UInt64, _ work: @escaping @Sendable (ClientChannel) -> Void) {
-        onLoop(afterNanoseconds: interval - NIODeadline.now().uptimeNanoseconds % interval, work)
-    }
-}

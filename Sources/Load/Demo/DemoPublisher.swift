@@ -10,9 +10,8 @@ struct DemoPublisher: Sendable {
     /// Factor for the message rate of the flow.
     let rate: Double
     let books: DeliveryAudits
+    let beat: DemoBeat
 
-    /// Time between two ticks, nanoseconds: short enough that every 10 ms bucket of confirms has some.
-    private static let interval: UInt64 = 10_000_000
     /// Maximum number of unconfirmed publishes.
     private static let window: UInt64 = 500
 
@@ -40,6 +39,7 @@ struct DemoPublisher: Sendable {
         private let flow: DemoFlow
         private let publisher: Int
         private let books: DeliveryAudits
+        private let beat: DemoBeat
         private let mark: UInt32
         private let template: PublishTemplate
         private var bodies: [[UInt8]]
@@ -58,6 +58,7 @@ struct DemoPublisher: Sendable {
             flow = owner.flow
             publisher = owner.publisher
             books = owner.books
+            beat = owner.beat
             mark = books.mark(of: flow.queue)
             bodies = flow.document.bodies()
             let flaws = flow.deadLetterExchange == nil ? [] : DemoFlaw.allCases
@@ -94,7 +95,7 @@ struct DemoPublisher: Sendable {
         }
 
         /// A commit waits for the disk: more frequent commits would not be faster.
-        private var interval: UInt64 { DemoPublisher.interval * (flow.safety == .transactions ? 10 : 1) }
+        private var interval: Duration { flow.safety == .transactions ? DemoBeat.calm : beat.interval }
 
         private func publish(_ due: Int, _ channel: ClientChannel) {
             let room =
@@ -169,14 +170,14 @@ struct DemoPace {
     private var last: UInt64?
 
     /// A delayed publisher catches up on at most this much time, milliseconds.
-    private static let arrears: UInt64 = 200
+    private static let arrears: UInt64 = 300
 
     init(perSecond: Double) { self.perSecond = perSecond }
 
     mutating func due(at now: UInt64) -> Int {
         defer { last = now }
         guard let last else { return 0 }
-        owed += perSecond * Double(min(now - min(now, last), Self.arrears)) / 1000 * Double.random(in: 0.7...1.3)
+        owed += perSecond * Double(min(now - min(now, last), Self.arrears)) / 1000 * Double.random(in: 0.85...1.15)
         let count = owed.rounded(.down)
         owed -= count
         return Int(count)

@@ -22,6 +22,7 @@ public struct DemoWorkload: Sendable {
     private let rate: Double
     let books = DeliveryAudits(DemoFlow.all)
     private let repairs = DemoRepairs()
+    private let beat = DemoBeat()
 
     /// A workload for the nodes at `uris`, at least one. `rate` multiplies the number of messages.
     public init(uris: [AMQPURI], rate: Double = 1) {
@@ -52,6 +53,10 @@ public struct DemoWorkload: Sendable {
             repairs.repair(flow)
         }
     }
+
+    /// While the timeline of the confirms is on the screen, the publishers send every 10 ms instead of every 100 ms. Their
+    /// rate stays the same.
+    public func timeline(isShown: Bool) { beat.set(isWatched: isShown) }
 
     /// Time between two checks for missing messages.
     private static let lookInterval = Duration.milliseconds(250)
@@ -111,7 +116,7 @@ public struct DemoWorkload: Sendable {
         await withTaskGroup(of: Void.self) { tasks in
             for flow in DemoFlow.all {
                 for (number, service) in flow.publishers.enumerated() {
-                    let publisher = DemoPublisher(flow: flow, publisher: number, rate: rate, books: books)
+                    let publisher = DemoPublisher(flow: flow, publisher: number, rate: rate, books: books, beat: beat)
                     tasks.addTask { await line(service, group).keep(publisher.run) }
                 }
             }

@@ -27,7 +27,6 @@ public final class RunningCluster: Sendable {
     /// One change of the cluster at a time.
     let turnstile = AsyncLock()
     let changes = ChangeSignal()
-    private let version: String
     private let directory: ClusterDirectory
     private let temporary: TemporaryDirectory?
     private let hasStopped = Mutex(false)
@@ -49,7 +48,6 @@ public final class RunningCluster: Sendable {
     ) throws {
         self.options = options
         self.trouble = trouble
-        version = template.version
         temporary = options.data == nil ? try TemporaryDirectory() : nil
         let data = options.data ?? DataOptions(path: temporary?.path ?? "")
         do {
@@ -196,12 +194,12 @@ public final class RunningCluster: Sendable {
     /// The management endpoint of a node, numbered from 1; it answers while that node runs.
     public func endpoint(of number: Int) -> EmbeddedEndpoint {
         let node = nodes[number - 1]
-        return EmbeddedEndpoint(loop: node, address: node.name, version: version, cluster: self)
+        return EmbeddedEndpoint(loop: node, address: node.name, cluster: self)
     }
 
     /// A management endpoint that asks any node that serves, or else one that runs.
     public var endpoint: EmbeddedEndpoint {
-        EmbeddedEndpoint(loop: AnyNodeLoop(nodes: nodes), address: "warren", version: version, cluster: self)
+        EmbeddedEndpoint(loop: AnyNodeLoop(nodes: nodes), address: "warren", cluster: self)
     }
 
     // MARK: Stopping

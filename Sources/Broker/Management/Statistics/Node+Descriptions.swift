@@ -38,7 +38,7 @@ extension Node {
         overview.productVersion = Overview.compatibleVersion
         overview.rabbitmqVersion = Overview.compatibleVersion
         overview.managementVersion = Overview.compatibleVersion
-        overview.warrenVersion = configuration.version
+        overview.warrenVersion = NodeConfiguration.version
         overview.queueTotals = QueueTotals(
             messages: Measured(sums.ready + sums.unacked), messagesReady: Measured(sums.ready),
             messagesUnacknowledged: Measured(sums.unacked))

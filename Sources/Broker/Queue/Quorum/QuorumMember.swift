@@ -351,7 +351,9 @@ final class QuorumMember: ReplicatedMachine {
 
     /// Memory that the log, or messages that are gone, may take without a snapshot. An idle queue keeps it, so it must
     /// be little while publishers wait for memory.
-    private var spareBytes: Int { node.alarms.isMemoryShort ? Limits.snapshotPieceBytes : Limits.quorumLogBytes }
+    private var spareBytes: Int {
+        node.alarms.isMemoryShort ? Limits.snapshotPieceBytes : node.configuration.quorumLogBytes
+    }
     /// Whether few messages keep the memory of many: a batch stays as long as one of its messages does. Only for queues
     /// that can be packed in one tick.
     private var isWasteful: Bool {
