@@ -11,8 +11,7 @@ import argparse, fcntl, os, pty, re, select, shutil, signal, struct, subprocess,
 
 import pika
 
-COLUMNS, ROWS = 200, 60
-TICKS = os.sysconf("SC_CLK_TCK")
+COLUMNS, ROWS = 200, 55
 
 
 class Terminal:
@@ -26,13 +25,14 @@ class Terminal:
         if self.pid == 0:
             # The size must be there before the program asks for it.
             fcntl.ioctl(0, termios.TIOCSWINSZ, struct.pack("HHHH", ROWS, COLUMNS, 0, 0))
-            os.environ.update(TERM="xterm-256color", LANG="C.UTF-8", LC_ALL="C.UTF-8", XDG_STATE_HOME=self.state.name)
+            os.environ.update(TERM="xterm-256color", LANG="C.UTF-8", LC_ALL="C.UTF-8", XDG_STATE_HOME=self.state.name,
+                              XDG_CONFIG_HOME=self.state.name)
             os.execvp(command[0], command)
 
     def wait(self, text, seconds=20):
-        """Milliseconds from exec until a text has come."""
+        """Milliseconds from exec until a text has come, in any case."""
         seen, end = b"", time.perf_counter() + seconds
-        while text not in seen:
+        while text.lower() not in seen.lower():
             if not select.select([self.fd], [], [], max(0, end - time.perf_counter()))[0]:
                 sys.exit(f"waited {seconds} s for {text!r}, got {seen[-300:]!r}")
             seen += os.read(self.fd, 1 << 16)
@@ -70,9 +70,8 @@ class Terminal:
 
 
 def cpu(pid):
-    with open(f"/proc/{pid}/stat") as stat:
-        fields = stat.read().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / TICKS
+    """Processor seconds of a process with all its threads, from the clock that clock_getcpuclockid(3) names."""
+    return time.clock_gettime(~pid << 3 | 2)
 
 
 def resident(pid):

@@ -1,7 +1,7 @@
 """What it costs to watch a broker with many queues, and how old the figures on the screen are.
 
     python3 Tests/Benchmarks/scripts/many_queues.py [--warren .build/release/warren] [--old EARLIER_WARREN] [--seconds 60]
-        [--data DIR | --rabbitmq AMQP_PORT,HTTP_PORT,PID] [--queues 10000] [--huge 100000]
+        [--data DIR | --rabbitmq AMQP_PORT,HTTP_PORT,PID] [--queues 10000]
 
 Starts a RabbitMQ 4.3 with `rabbitmq_prometheus` and declares `--queues` durable queues, of which every fiftieth holds
 messages. `--data` keeps them for the next run, and `--rabbitmq` uses a broker that runs on this machine. Then one after
@@ -12,18 +12,17 @@ Meanwhile five messages a second go to one more queue. The count that a watcher 
 true, and so how old the figure is, including the time that it spent in the broker's statistics. A refresh is a change
 of that count. The server's CPU is what it uses above the mean of two idle periods, before and after.
 
-Last, a Warren with `--huge` queues and a metrics port shows how fast the console opens and answers keys; 0 leaves that
-out, and `--queues 0` the RabbitMQ. Takes ten minutes. Needs pika and tmux.
+Takes ten minutes. Needs pika and tmux.
 """
 import argparse, contextlib, json, os, pathlib, re, shlex, statistics, subprocess, sys, tempfile, threading, time
 import urllib.request
 
 import pika
 
-from console import Terminal, cpu, quantile, resident
+from console import cpu, resident
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "Integration"))
-from brokers import RabbitMQ, Warren  # noqa: E402
+from brokers import RabbitMQ  # noqa: E402
 
 COLUMNS, ROWS = 160, 48
 # The console shows counts below 1,000 exactly. The clock starts above every other queue, so it is the first row.
@@ -183,29 +182,6 @@ def compare(broker, options):
               f"| {result['refreshes']} | {server:.1%} | {each} | {own} |", flush=True)
 
 
-def huge(broker, options):
-    fill(broker, options.huge, durable=False)
-    terminal = Terminal([options.warren, "--connect", f"http://127.0.0.1:{broker['http']}"])
-    try:
-        terminal.wait(b"Queues")
-        os.write(terminal.fd, b"2")
-        opened = terminal.wait(f"{options.huge:,}".encode(), seconds=60)
-        # Without these words the broker has made the page, and the metrics were not measured.
-        terminal.wait(b"rates")
-        print(f"\nWarren, {options.huge:,} queues: the list is on the screen {opened / 1000:.2f} s after exec")
-        typing = [b"/", b"7", b"7", b"\x7f", b"\x7f", b"\r"]
-        for name, keys in [("moving", [b"j", b"k", b"G", b"g", b"\x1b[6~", b"\x1b[5~"]), ("typing a filter", typing),
-                           ("sorting, until the new order is there", [b"I"])]:
-            times = []
-            for number in range(120):
-                times.append((terminal.key(keys[number % len(keys)]) or [5000])[0])
-                terminal.drain(0.1)
-            print(f"key to its drawing, {name}: p50 {quantile(times, 0.5):.1f}  p99 {quantile(times, 0.99):.1f} ms")
-        print(f"console: {resident(terminal.pid):.0f} MiB")
-    finally:
-        terminal.end()
-
-
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--warren", default=".build/release/warren")
@@ -216,21 +192,17 @@ def main():
     parser.add_argument("--data", help="RabbitMQ's folder, which is kept")
     parser.add_argument("--rabbitmq", metavar="AMQP_PORT,HTTP_PORT,PID")
     parser.add_argument("--queues", type=int, default=10_000)
-    parser.add_argument("--huge", type=int, default=100_000)
     options = parser.parse_args()
     if not 10 <= options.seconds <= LONGEST_SECONDS:
         parser.error(f"--seconds: use 10 to {LONGEST_SECONDS}")
     with tempfile.TemporaryDirectory(prefix="warren-") as home:
         os.environ.update(XDG_CONFIG_HOME=home, XDG_STATE_HOME=home)
         with contextlib.ExitStack() as stack:
-            if options.queues and options.rabbitmq:
+            if options.rabbitmq:
                 compare(dict(zip(["amqp", "http", "pids"], map(int, options.rabbitmq.split(",")))), options)
-            elif options.queues:
+            else:
                 data = ["--data", options.data] if options.data else []
                 compare(start(stack, RabbitMQ("4.3", "--plugins", "rabbitmq_prometheus", *data)), options)
-        with contextlib.ExitStack() as stack:
-            if options.huge:
-                huge(start(stack, Warren(options.warren, "--ephemeral", "--log-level", "error", "--metrics-port", "0")), options)
 
 
 if __name__ == "__main__":
