@@ -1,15 +1,17 @@
-"""Starts the one file for a server on a Debian that has only its required packages. `Tests/one-file test` runs this.
+"""Installs Warren's package on a Debian that has only its required packages, and runs it. `./release test` calls this.
 
-    bare_debian.py WARREN ROOT
+    bare_debian.py PACKAGE ROOT
 
 ROOT is the folder of that Debian; debootstrap makes it the first time. Run as root in a mount namespace of its own
 (`unshare --mount`), so that the mounts in ROOT end with this script.
 """
+import contextlib
 import os
 import shlex
 import shutil
 import subprocess
 import sys
+import tempfile
 
 from brokers import FREE_PORTS, Warren, eventually
 
@@ -46,41 +48,58 @@ def wait_for_screen(tmux, *texts):
         check(False, f"the console does not show {texts}:\n{output(*tmux, 'capture-pane', '-p')}")
 
 
-def check_console(inside, broker):
-    tmux = ["tmux", "-u", "-f", "/dev/null", "-S", os.path.join(broker.folder, "tmux")]
-    console = [*inside, "TERM=xterm-256color", "WARREN_USER=guest", "WARREN_PASSWORD=guest", "warren", "--connect",
-               f"http://localhost:{broker.ports['http'][0]}"]
-    output(*tmux, "new-session", "-d", "-x", "80", "-y", "24", shlex.join(console) + "; echo exit $?; cat")
+@contextlib.contextmanager
+def terminal(folder, command):
+    """Gives the command for tmux, and afterwards checks that q ends the program."""
+    tmux = ["tmux", "-u", "-f", "/dev/null", "-S", tempfile.mktemp(dir=folder)]
+    output(*tmux, "new-session", "-d", "-x", "80", "-y", "24", shlex.join(command) + "; echo exit $?; cat")
     try:
-        wait_for_screen(tmux, "Queues", " live", "╭─")
-        output(*tmux, "send-keys", "2")
-        print(wait_for_screen(tmux, "orders").rstrip())
+        yield tmux
         output(*tmux, "send-keys", "q")
         wait_for_screen(tmux, "exit 0")
-        check(True, "the console draws the queue, and q ends it")
     finally:
         output(*tmux, "kill-server")
 
 
-def main(binary, root):
+def check_console(inside, broker):
+    login = ["WARREN_USER=guest", "WARREN_PASSWORD=guest"]
+    with terminal(broker.folder, [*inside, *login, "warren", f"http://localhost:{broker.ports['http'][0]}"]) as tmux:
+        wait_for_screen(tmux, "Queues", " live", "╭─")
+        output(*tmux, "send-keys", "2")
+        wait_for_screen(tmux, "orders")
+    check(True, "the console draws the queue, and q ends it")
+
+
+def check_demo(inside, folder):
+    with terminal(folder, [*inside, "warren", "demo"]) as tmux:
+        print(wait_for_screen(tmux, "orders.eu", "nodes 3/3", "dead letters").rstrip())
+    check(True, "the demo runs on three nodes, and q ends it")
+
+
+def main(package, root):
     if not os.path.exists(root):
         install_debian(root)
-    shutil.copy(binary, f"{root}/usr/local/bin/warren")
     output("mount", "-t", "proc", "proc", f"{root}/proc")
     output("mount", "--rbind", "/dev", f"{root}/dev")
     output("mount", "-t", "tmpfs", "tmpfs", f"{root}/tmp")
+    shutil.copy(package, f"{root}/tmp/warren.deb")
+    output("chroot", root, "dpkg", "--install", "/tmp/warren.deb")
     with open(f"{root}/etc/hosts", "w") as hosts:
         hosts.write("127.0.0.1 localhost\n")
     inside = ["chroot", "--userspec=nobody:nogroup", root, "env", "-i", "PATH=/usr/local/bin:/usr/bin:/bin", "HOME=/tmp",
-              "LANG=C.UTF-8"]
+              "LANG=C.UTF-8", "TERM=xterm-256color"]
     version = output(*inside, "cat", "/etc/debian_version").strip()
     print(f"Debian {version} with {len(output(*inside, 'dpkg-query', '-W').splitlines())} packages")
 
-    listed = output(*inside, "ldd", "/usr/local/bin/warren").splitlines()
+    listed = output(*inside, "ldd", "/usr/bin/warren").splitlines()
     libraries = {line.split()[0].partition(".so")[0] for line in listed if "=>" in line}
     check(libraries <= SYSTEM_LIBRARIES, f"the file loads {', '.join(sorted(libraries))}")
 
-    with Warren(binary) as broker:
+    check("messages" in output(*inside, "zcat", "/usr/share/man/man1/warren.1.gz"), "the manual page has the subcommands")
+    completing = "source /usr/share/bash-completion/completions/warren && complete -p warren"
+    check("warren" in output(*inside, "bash", "-c", completing), "bash loads the completions")
+
+    with Warren("warren") as broker:
         # Without --data: the default folder must work there.
         broker.command = [*inside, "warren", "serve", *FREE_PORTS]
         client = broker.start().client()
@@ -92,6 +111,7 @@ def main(binary, root):
         status, body = broker.api("POST", "queues/%2F/orders/get", request)
         check(status == 200 and body[0]["payload"] == "order 1", "the message is read over HTTP")
         check_console(inside, broker)
+        check_demo(inside, broker.folder)
         check(broker.stop() == 0, "SIGTERM stops the broker cleanly")
 
 

@@ -11,7 +11,7 @@ import termios
 
 import pytest
 
-from brokers import eventually, output, run
+from brokers import HERE, eventually, output, run
 from terminal import Console
 from tls.certificates import Certificates
 
@@ -323,6 +323,11 @@ def test_the_help_is_short_and_begins_with_five_examples(binary):
     assert all(re.match(r"(USAGE:)? +warren ", line) for line in lines[:5]) and "demo" in lines[0]
     serve = output(binary, "serve", "--help")
     assert all(option in serve and option not in "".join(lines) for option in ("--nodes", "--data", "--tls-certificate"))
+
+
+def test_the_version_is_the_newest_of_the_changelog(binary):
+    changelog = (HERE.parents[1] / "docs/CHANGELOG.md").read_text()
+    assert output(binary, "--version").split() == ["warren", re.search(r"^## (\d\S+)", changelog, re.M)[1]]
 
 
 def test_the_help_of_a_mistyped_subcommand_names_the_right_one(binary):
