@@ -40,7 +40,7 @@ struct ScreenFollower: Sendable {
             guard let typed = QueueFilter(field.text) else { return nil }
             return state.monitor.counted?.canApply(typed) == true ? typed : focus.filter
         }
-        return state.list.filter == focus.filter?.text ? focus.filter : QueueFilter(state.list.filter)
+        return state.list.filter == focus.filter?.text ?? "" ? focus.filter : QueueFilter(state.list.filter)
     }
 }
 

@@ -76,8 +76,7 @@ package struct Filter<Item>: Sendable {
         }
         switch term.test {
         case .contains(let needle):
-            let needle = needle.lowercased()
-            return anyText { $0.lowercased().contains(needle) } != term.isInverse
+            return anyText { $0.contains(ignoringCase: needle) } != term.isInverse
         case .matches(let pattern):
             return try anyText { try pattern.matches($0, budget: &budget) } != term.isInverse
         case .field(let place, let comparison, let wanted):
@@ -97,6 +96,24 @@ package struct Filter<Item>: Sendable {
             ),
         ]
         return forms + columns.compactMap(\.field).map { ($0.name, $0.meaning) }
+    }
+}
+
+extension String {
+    fileprivate func contains(ignoringCase needle: String) -> Bool {
+        // Nearly all names are ASCII, and comparing letters takes a tenth of a second for 100,000 of them.
+        guard utf8.allSatisfy({ $0 < 128 }), needle.utf8.allSatisfy({ $0 < 128 }) else {
+            return lowercased().contains(needle.lowercased())
+        }
+        func lower(_ byte: UInt8) -> UInt8 { (65...90).contains(byte) ? byte + 32 : byte }
+        var (text, needle) = (self, needle)
+        return text.withUTF8 { text in
+            needle.withUTF8 { needle in
+                (0..<Swift.max(0, text.count - needle.count + 1)).contains { start in
+                    needle.indices.allSatisfy { lower(text[start + $0]) == lower(needle[$0]) }
+                }
+            }
+        }
     }
 }
 

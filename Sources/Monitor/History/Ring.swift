@@ -1,11 +1,16 @@
-/// A buffer of the last `capacity` elements, oldest first. Appending is O(1) and drops the oldest element if the buffer
-/// is full.
+/// A buffer of the last `capacity` elements, oldest first. Appending drops the oldest element if the buffer is full.
+///
+/// The elements lie in small blocks. So a ring shares most of its memory with the copies that earlier states hold.
 public struct Ring<Element> {
+    @inlinable static var blockSize: Int { 8 }
+
     /// How many elements the ring holds at most.
     public let capacity: Int
-    private var storage: [Element] = []
-    /// Where the oldest element lies once the ring is full.
-    private var head = 0
+    /// How many it holds.
+    public private(set) var count = 0
+    @usableFromInline var blocks: [[Element]] = []
+    /// How many elements at the beginning of the first block were dropped.
+    @usableFromInline var dropped = 0
 
     /// An empty ring. `capacity` must be positive.
     public init(capacity: Int) {
@@ -15,22 +20,25 @@ public struct Ring<Element> {
 
     /// Adds the newest element.
     public mutating func append(_ element: Element) {
-        if storage.count < capacity {
-            storage.append(element)
-        } else {
-            storage[head] = element
-            head = (head + 1) % capacity
+        if (dropped + count).isMultiple(of: Self.blockSize) { blocks.append([]) }
+        blocks[blocks.count - 1].append(element)
+        if count < capacity { count += 1 } else { dropped += 1 }
+        if dropped == Self.blockSize {
+            blocks.removeFirst()
+            dropped = 0
         }
     }
 }
 
 extension Ring: RandomAccessCollection {
     /// 0, the oldest.
-    public var startIndex: Int { 0 }
+    @inlinable public var startIndex: Int { 0 }
     /// One past the newest.
-    public var endIndex: Int { storage.count }
+    @inlinable public var endIndex: Int { count }
     /// The element at a place, counted from the oldest.
-    public subscript(position: Int) -> Element { storage[(head + position) % storage.count] }
+    @inlinable public subscript(position: Int) -> Element {
+        blocks[(dropped + position) / Self.blockSize][(dropped + position) % Self.blockSize]
+    }
 }
 
 extension Ring: Sendable where Element: Sendable {}

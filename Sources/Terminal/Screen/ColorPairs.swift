@@ -11,11 +11,12 @@ struct ColorPairs {
     /// Whether there were too few pairs for a style: call ``reset()`` and draw everything again.
     private(set) var areExhausted = false
     /// The background of the screen: without colours it is not shown in reverse video.
-    var plain = Color.default { didSet { if plain != oldValue { last = nil } } }
+    var plain = Color.default { didSet { if plain != oldValue { (last, looks) = (nil, [:]) } } }
     private let depth: ColorDepth
     private let limit: Int32
     private var next: Int32 = 1
     private var pairs: [UInt64: Int32] = [:]
+    private var looks: [Style: Look] = [:]
     private var last: (style: Style, look: Look)?
 
     /// Colours must have been started before.
@@ -27,9 +28,15 @@ struct ColorPairs {
     /// The style in the form that curses takes.
     mutating func look(of style: Style) -> Look {
         if let last, last.style == style { return last.look }
+        let look = looks[style] ?? make(style)
+        last = (style, look)
+        return look
+    }
+
+    private mutating func make(_ style: Style) -> Look {
         let adapted = depth.adapt(style, plain: plain)
         let look = Look(attributes: Self.bits(adapted.attributes), pair: pair(adapted))
-        last = (style, look)
+        looks[style] = look
         return look
     }
 
@@ -37,7 +44,7 @@ struct ColorPairs {
     mutating func reset() {
         pairs.removeAll(keepingCapacity: true)
         next = 1
-        last = nil
+        (last, looks) = (nil, [:])
         areExhausted = false
     }
 
