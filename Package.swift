@@ -172,7 +172,7 @@ let package = Package(
                 .product(name: "NIOHTTPTypes", package: "swift-nio-extras"),
                 .product(name: "NIOHTTPTypesHTTP1", package: "swift-nio-extras"),
             ],
-            swiftSettings: cold),
+            swiftSettings: settings),
         .target(
             name: "Audit", dependencies: ["ManagementModel", "Pattern", "DrillModel", "Policy"], swiftSettings: small
         ),

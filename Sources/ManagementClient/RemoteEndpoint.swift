@@ -23,8 +23,8 @@ public final class RemoteEndpoint: Inspecting, Administering {
     let links: NodeLinks
     let recent = Mutex(Recent())
     private let known = Mutex<EndpointCapabilities?>(nil)
-    /// The last reply of each type, with the hash of its body.
-    private let decoded = Mutex<[ObjectIdentifier: (hash: Int, value: any Sendable)]>([:])
+    /// The last reply of each type, with the hash of its body. Types that are not asked for again are soon dropped.
+    private let decoded = Mutex<[ObjectIdentifier: (hash: Int, value: any Sendable, at: ContinuousClock.Instant)]>([:])
     let clients = ClientDirectory()
     /// The fields that the broker failed to sort queues by, and when.
     let failedSorts = Mutex<[QueueSortField: ContinuousClock.Instant]>([:])
@@ -193,11 +193,13 @@ public final class RemoteEndpoint: Inspecting, Administering {
         var hasher = Hasher()
         reply.body.withUnsafeReadableBytes { hasher.combine(bytes: $0) }
         let (type, hash) = (ObjectIdentifier(Value.self), hasher.finalize())
-        if let last = decoded.withLock({ $0[type] }), last.hash == hash, let value = last.value as? Value {
-            return value
+        let known = decoded.withLock { $0[type] }.flatMap { $0.hash == hash ? $0.value as? Value : nil }
+        let value: Value = if let known { known } else { try Transport.decode(reply, what: resource) }
+        let now = ContinuousClock.now
+        decoded.withLock {
+            $0 = $0.filter { now - $0.value.at < .seconds(30) }
+            $0[type] = (hash, value, now)
         }
-        let value: Value = try Transport.decode(reply, what: resource)
-        decoded.withLock { $0[type] = (hash, value) }
         return value
     }
 

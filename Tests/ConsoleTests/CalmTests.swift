@@ -15,11 +15,20 @@ import Testing
 
     @Test("with live data the screen waits for the next answer, and at most until the data is old")
     func waits() throws {
-        var state = try console(healthy)
+        var state = try Fixture.console(columns: 200, rows: 55, monitor: healthy, panel: .queues)
         #expect(state.nextTick == .seconds(70))
         _ = state.update(.tick, at: .seconds(70))
         #expect(state.render().text.contains("live, 10s old"))
         #expect(state.nextTick == .seconds(70) + ConsoleState.ageStep)
+    }
+
+    @Test("the age of a problem goes on between two answers for as long as it is written in seconds")
+    func problemAges() throws {
+        var (state, later) = (try console(healthy), healthy)
+        #expect(state.nextTick == .milliseconds(61_100))
+        (later.time, later.overview.sampledAt) = (.seconds(160), .seconds(160))
+        _ = state.update(.monitor(later), at: .seconds(160))
+        #expect(!state.attention.items.isEmpty && state.nextTick == .seconds(170))
     }
 
     @Test("seconds are counted after a key, while a node is down, and while no endpoint answers")

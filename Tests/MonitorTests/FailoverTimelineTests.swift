@@ -40,14 +40,29 @@ func usualPauses() {
     #expect(outage(silent: 10_100...10_290, every: 200).milliseconds == 400)
 }
 
-@Test("the long pauses of some seconds ago do not hide an outage of publishers that have become quicker")
-func quickerPublishers() {
+@Test("an election that is shorter than the usual pause is an outage all the same")
+func shortElection() {
+    let queue = Fixture.confirms("q", "quorum", every: 100, leader: "warren1", now: 12_000)
+    var (answer, recording) = (ClusterTimeline(now: 12_000, wallClock: 0, queues: [queue]), FailoverRecording())
+    answer.events = [
+        Fixture.event(0, .nodeDown, "warren2"), Fixture.event(2, .leaderLost, "warren2", queue: "q"),
+        Fixture.event(23, .leaderElected, "warren1", queue: "q"),
+    ]
+    recording.merge(answer)
+    #expect(FailoverTimeline(recording, width: 43).queues[0].outage.milliseconds == 23)
+}
+
+@Test(
+    "long pauses some seconds before a loss are usual, except in the demo, which has quickened",
+    arguments: [true, false])
+func quickerPublishers(isDemo: Bool) {
     var queue = Fixture.confirms("q", "quorum", silent: 10_000...10_079, leader: nil, now: 12_000)
     for bucket in 0..<350 where bucket % 10 != 0 { queue.confirms[bucket] = 0 }
     var (answer, recording) = (ClusterTimeline(now: 12_000, wallClock: 0, queues: [queue]), FailoverRecording())
     answer.events = [Fixture.event(0, .nodeDown, "warren2")]
+    answer.clients = isDemo ? .init(confirmed: 1, lost: 0, duplicated: 0) : nil
     recording.merge(answer)
-    #expect(FailoverTimeline(recording, width: 43).queues[0].outage == .ended(from: 9_990, to: 10_080))
+    #expect(FailoverTimeline(recording, width: 43).queues[0].outage.milliseconds == (isDemo ? 90 : nil))
 }
 
 @Test("confirms that were under way still come after the loss: the outage is the pause behind them")

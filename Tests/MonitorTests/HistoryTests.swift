@@ -13,13 +13,16 @@ import Testing
         return queue
     }
 
-    @Test("a ring keeps the newest, oldest first")
-    func ring() {
-        var ring = Ring<Int>(capacity: 3)
+    @Test("a ring keeps the newest, oldest first, and its copies stay as they were", arguments: [1, 3, 8, 20])
+    func ring(capacity: Int) {
+        var ring = Ring<Int>(capacity: capacity)
         #expect(ring.isEmpty)
-        for value in 1...5 { ring.append(value) }
-        #expect(Array(ring) == [3, 4, 5])
-        #expect(ring.last == 5)
+        for value in 0..<50 {
+            let copy = ring
+            ring.append(value)
+            #expect(Array(ring) == Array((0...value).suffix(capacity)))
+            #expect(Array(copy) == Array((0..<value).suffix(capacity)))
+        }
     }
 
     @Test("where only counters are given, the rate is their difference over the time")

@@ -114,6 +114,15 @@ def record(demo):
         watch(2)
 
     demo.wait_for("Tour 1/6")
+    demo.wait_for("92 dead letters")
+    demo.tmux("send-keys", ":browse orders.eu.dlq", "Enter")
+    demo.wait_for("at most")
+    demo.press("enter")
+    demo.press("enter")
+    demo.wait_for("holds 92")
+    stills["messages"] = demo.still()
+    for key in ("esc", "esc", "1"):
+        demo.press(key)
     time.sleep(WARM_UP_SECONDS)
     stills["dashboard"] = demo.still()
     watch(5)

@@ -34,7 +34,9 @@ final class ConsoleLoop {
         if let first { shown.update(first) }
         while true {
             draw()
-            let events = screen.events(timeout: max(.zero, shown.state.nextTick - shown.session.client.now))
+            let ticking = [shown] + hidden.filter(\.state.hasWork)
+            let wait = ticking.map { $0.state.nextTick - $0.session.client.now }.min() ?? .zero
+            let events = screen.events(timeout: max(.zero, wait))
             for event in events where !shown.state.isPastedYes(event, among: events) {
                 if let end = shown.session.handle(event, &shown.state) {
                     finish()

@@ -56,17 +56,28 @@ extension ConsoleState {
         let rested = selectedAt + Self.restTime
         if rested > now { return min(now + Self.ageStep, rested) }
         guard isCalm, let sampledAt = freshness.sampledAt else { return now + Self.ageStep }
-        return max(now + Self.ageStep, sampledAt + Header.oldAge)
+        let old = max(now + Self.ageStep, sampledAt + Header.oldAge)
+        // A little more than a second, so that an answer in each second is the only reason to draw.
+        return showsSeconds ? min(old, now + .milliseconds(1_100)) : old
     }
 
-    /// Whether nothing waits for a time or counts seconds, so that the screen needs to change only with the answers.
+    /// Whether the panel has an age in whole seconds.
+    private var showsSeconds: Bool {
+        monitor.counted != nil || list.opened != nil
+            || panel == .overview && self[OverviewPanel.self].clock.hasYoungProblem(at: now)
+    }
+
+    /// Whether nothing waits for a time, so that the screen needs to change only with the answers.
     private var isCalm: Bool {
         let isIdle = now - max(inputAt, statusAt) > Self.settlingTime && dialog == nil && opening == nil
         let isLive = monitor.status == .live && !monitor.isPaused && past.shownTime == nil && playback == nil
         return isIdle && isLive && ![.messages, .contexts, .events].contains(panel) && downNodes.isEmpty
-            && activities.isEmpty && unknownResults.isEmpty && gate.lock.openFor(at: now) == nil
+            && !hasWork && gate.lock.openFor(at: now) == nil
             && problems?.hasWaiting != true
     }
+
+    /// Whether something runs or is being checked, also while another broker is on the screen.
+    var hasWork: Bool { !activities.isEmpty || !unknownResults.isEmpty }
 
     /// Closes a dialog for a change after the endpoint has changed: the change was meant for the old one.
     mutating func cancelDialog(for other: String) {

@@ -44,6 +44,9 @@ struct ProblemClock: Sendable {
         }
     }
 
+    /// Whether the age of a problem is still written in seconds.
+    func hasYoungProblem(at time: Duration) -> Bool { sightings.values.contains { time - $0.first < .seconds(100) } }
+
     /// How long a problem has lasted at a time: "2m", or ">2m" if it was there before the console looked.
     func age(of item: Attention.Item, at time: Duration) -> String {
         guard let sighting = sightings[Problem.Key(item)], sighting.first <= time else { return "" }

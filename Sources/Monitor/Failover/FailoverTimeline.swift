@@ -99,7 +99,8 @@ public struct FailoverTimeline: Hashable, Sendable {
         let outages = recording.queues.map { queue in
             loss.map {
                 queue.outage(
-                    of: $0, now: recording.now, notBefore: earlier.map { $0.at + FailoverWindow.after } ?? -.infinity)
+                    of: $0, now: recording.now, notBefore: earlier.map { $0.at + FailoverWindow.after } ?? -.infinity,
+                    isDemo: recording.clients != nil && !recording.isPolled)
             } ?? .notMeasured
         }
         var window: FailoverWindow
@@ -155,6 +156,16 @@ extension FailoverTimeline.QueueLine {
         id = queue.id
         type = queue.type
         (leader, isInMinority) = (queue.leader, queue.isInMinority)
+        let spans = recording.leaderlessSpans(of: queue)
+        var outage = outage
+        // Between slow publishes a short election makes no pause, but the broker's own events have timed it.
+        if outage == .none, !recording.isPolled, let loss,
+            let found = spans.first(where: {
+                $0.lost.at >= loss.earliest && $0.lost.at < loss.at + FailoverWindow.after
+            })?.found
+        {
+            outage = .ended(from: loss.at, to: found.at)
+        }
         self.outage = outage
         confirms = (0..<window.count).map { place in
             let time = window.time(of: place)
@@ -167,7 +178,6 @@ extension FailoverTimeline.QueueLine {
             let shown = (max(0, first), min(window.count, gap.to == nil ? last + 1 : last))
             return shown.0 < shown.1 ? shown.0..<shown.1 : nil
         }
-        let spans = recording.leaderlessSpans(of: queue)
         // The queue has no leader, and no event tells since when.
         let isUnseen = queue.leader == nil && spans.last.map { $0.found != nil } ?? true
         let known = recording.knownSince(queue) ?? -.infinity

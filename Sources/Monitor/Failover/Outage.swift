@@ -37,14 +37,14 @@ public enum Outage: Hashable, Sendable {
 extension FailoverRecording.Queue {
     /// The time before the loss in which the usual pause is measured, milliseconds.
     private static let baselineSpan = 5_000.0
-    /// Of those pauses at most so many count, because the demo publishes more often shortly before a fault.
-    private static let baselinePauses = 100
+    /// Of the demo's pauses only the last so many count, because it publishes more often shortly before a fault.
+    private static let demoPauses = 100
     /// A pause that begins more than this after the loss has another cause, milliseconds.
     private static let reach = FailoverWindow.after
 
     /// The outage that a loss caused. `floor`: confirms before this time are ignored, because they belong to the
     /// previous loss.
-    func outage(of loss: Loss, now: Double, notBefore floor: Double = -.infinity) -> Outage {
+    func outage(of loss: Loss, now: Double, notBefore floor: Double = -.infinity, isDemo: Bool) -> Outage {
         let begin = loss.earliest
         guard let track, !track.buckets.isEmpty else { return .notMeasured }
         if let last = track.lastConfirm, last < track.start {
@@ -74,7 +74,7 @@ extension FailoverRecording.Queue {
             }
         }
         // Allow 25 % for random variation, and one bucket for the precision of the times.
-        let threshold = (before.suffix(Self.baselinePauses).max() ?? 0) * 1.25 + ConfirmTrack.width
+        let threshold = (before.suffix(isDemo ? Self.demoPauses : .max).max() ?? 0) * 1.25 + ConfirmTrack.width
         if let last = confirms.last, last < loss.at + Self.reach {
             if let recoveredAt, recoveredAt - last > threshold { return .ended(from: last, to: recoveredAt) }
             if recoveredAt == nil, now - last > threshold + ConfirmTrack.width { return .lasting(from: last, to: now) }

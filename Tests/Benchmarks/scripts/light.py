@@ -4,7 +4,7 @@
         [--only rabbitmq,warren,probe,demo,keys,engine]
 
 The programs of one row run during the same seconds, each in a pseudo-terminal of 200×55. For the demo, the keys and
-the engine the builds take turns. Takes a quarter of an hour. Needs btop, pika, and what `amqp091/compare.py` needs.
+the engine the builds take turns. Takes 25 minutes. Needs btop, pika, and what `amqp091/compare.py` needs.
 """
 import argparse, contextlib, json, os, pathlib, re, select, statistics, sys, tempfile, time
 
@@ -14,8 +14,8 @@ from many_queues import RabbitMQ, fill, get, start
 
 from brokers import Warren, output
 
-# RabbitMQ's statistics, the history of the charts and the demo's queues need this time to fill, in seconds.
-WARM_UP = 30
+# Until then the demo's queues fill, and the console counts the age of problems in seconds.
+WARM_UP = 110
 
 
 def field(pid, file, name):

@@ -16,7 +16,7 @@ private func passing(_ text: String) throws -> [String] {
     "a filter chooses by text, inverse, expression and field, and all its terms must hold",
     arguments: [
         ("ORD", ["orders.eu", "orders.us", "orders.eu.de.retail.dead-letter"]),
-        ("!a !o", []),
+        ("!a !o", []), ("7fq2C", ["amq.gen-7fQ2cXyTz0Lk3vB9wA"]), ("mail", ["mail"]), ("mails", []), ("mäil", []),
         ("orders !dead", ["orders.eu", "orders.us"]),
         ("~^orders\\.(eu|us)$", ["orders.eu", "orders.us"]),
         ("!~[ae]", ["invoices", "orders.eu", "orders.us"].filter { !$0.contains("e") }),

@@ -110,7 +110,9 @@ extension FailoverView {
                 canvas.put(Figures.scale(chart.top) + "/s", .dim, endingAt: layout.label.upperBound, row: area.row)
             }
             // An outage that is shorter than a cell still takes one.
-            let short = seen.outage.gap.flatMap { window.place(of: $0.from) }.map { $0..<$0 + 1 }
+            let short = seen.outage.gap.flatMap { window.place(of: ($0.from + ($0.to ?? $0.from)) / 2) }.map {
+                $0..<$0 + 1
+            }
             mark(seen.gap ?? short ?? 0..<0, gapSign(state.glyphs), seen.outage.isOver ? .warning : .critical)
         } else {
             for place in seen.leaderless.indices where seen.leaderless[place] == false {

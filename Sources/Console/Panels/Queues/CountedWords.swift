@@ -59,7 +59,7 @@ extension MonitorState {
             && listedQueues == old.listedQueues && queues.value == old.queues.value
             && queue.value?.id == old.queue.value?.id
             && queue.value?.consumerDetails == old.queue.value?.consumerDetails
-            && exchanges.sampledAt == old.exchanges.sampledAt && channels.sampledAt == old.channels.sampledAt
+            && exchanges == old.exchanges && channels == old.channels
             && self[.logQueues].value == old[.logQueues].value && self[.wiring].value == old[.wiring].value
     }
 
