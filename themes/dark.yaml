@@ -1,4 +1,4 @@
-# The dark theme. Every style of a theme must be here; a background that is left out is that of "text".
+# The dark theme. A background that is left out is that of "text".
 # All letters keep a contrast of at least 4.5:1 to what is behind them.
 styles:
   text: { fg: "#d7dce2", bg: "#12161b" }

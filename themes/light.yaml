@@ -1,4 +1,4 @@
-# The light theme. Every style of a theme must be here; a background that is left out is that of "text".
+# The light theme. A background that is left out is that of "text".
 # All letters keep a contrast of at least 4.5:1 to what is behind them.
 styles:
   text: { fg: "#1d2329", bg: "#fbfbf8" }

@@ -42,6 +42,8 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
     ) throws -> RecoverySummary? {
         eventLoop.preconditionInEventLoop()
         var configuration = configuration
+        let wall = UInt64(Date().timeIntervalSince1970 * 1_000_000_000)
+        configuration.clockOffset = wall - now.nanoseconds
         var summary: RecoverySummary?
         let node: Node
         if let data {
@@ -55,11 +57,9 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
                 directory, sync: data.sync, roomBytes: configuration.segmentBytes + (1 << 20)
             ) { [eventLoop] in eventLoop.execute($0) }
             configuration.storage = files
-            let wall = Date().timeIntervalSince1970 * 1_000_000_000
-            configuration.clockOffset = UInt64(wall) - now.nanoseconds
             // A cluster node's incarnation is stored beside its journal. A single node uses the wall clock. If that was
             // set back, the node corrects the number.
-            if configuration.cluster == nil { configuration.incarnation = UInt64(wall) }
+            if configuration.cluster == nil { configuration.incarnation = wall }
             node = Node(configuration, now: now)
             summary = try node.recover(salvages: data.salvages) { visit throws(StorageError) in
                 var recovered = try directory.recover(salvages: data.salvages, progress: progress, visit)

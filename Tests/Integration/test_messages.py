@@ -3,12 +3,14 @@
 With `--rounds 10` there are 10,000 dead letters, and each command is killed ten times.
 """
 import contextlib
+import datetime
 import json
 import os
 import pathlib
 import random
 import subprocess
 import sys
+import time
 import uuid
 
 import pika
@@ -188,6 +190,33 @@ def test_a_message_is_edited_in_the_users_editor_and_keeps_its_headers(new_place
         assert console.status() == 0
     found = place.read("orders", 2, then="ack")
     assert list(found) == [b"first", b'{\n  "total": 8\n}'] and all(each["headers"] == {"tenant": 3} for each in found.values())
+
+
+def test_ctrl_c_ends_the_editor_and_not_the_console(new_place, warren):
+    place = new_place(warren)
+    place.declare("orders", "classic")
+    place.channel.basic_publish("", "orders", "first")
+    with place.console("orders", VISUAL="sh -c 'echo editing; exec sleep 600'") as console:
+        browse(console, 1)
+        console.press("e")
+        console.expect("editing")
+        console.press("\x03")
+        console.expect("nothing was sent")
+        console.press("q")
+        assert console.status() == 0
+
+
+def test_a_broker_without_a_data_folder_dates_dead_letters_and_connections_by_the_wall_clock(new_warren):
+    broker = new_warren("--ephemeral").start()
+    with pika.BlockingConnection(pika.URLParameters(broker.uri())) as connection:
+        channel = connection.channel()
+        channel.queue_declare("dead")
+        channel.queue_declare("full", arguments={"x-max-length": 0, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"})
+        channel.basic_publish("", "full", "too many")
+        died = next(channel.consume("dead"))[1].headers["x-death"][0]["time"]
+        connected = broker.api("GET", "connections")[1][0]["connected_at"] / 1000
+    assert abs(died.replace(tzinfo=datetime.timezone.utc).timestamp() - time.time()) < 600
+    assert abs(connected - time.time()) < 600
 
 
 def test_without_amqp_a_queue_is_viewed_through_management(new_place, warren):

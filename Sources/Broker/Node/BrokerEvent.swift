@@ -50,7 +50,7 @@ public enum BrokerEvent: Hashable, Sendable {
         switch self {
         case .loginRefused(let user, let address): "refused to log in '\(user)' from \(address)"
         case .connectionClosed(let user, let address, let reason):
-            "closed a connection of '\(user)' from \(address): \(reason)"
+            "closed a connection \(user.isEmpty ? "" : "of '\(user)' ")from \(address): \(reason)"
         case .channelClosed(let user, let address, let reason):
             "closed a channel of '\(user)' from \(address): \(reason)"
         case .accessChanged(let what, let isRemoved, let user):

@@ -41,7 +41,7 @@ extension FormOf {
             let (all, cursor) = (field.isSecret ? text.masked : text).lines
             let first = max(0, min(cursor - 2, all.count - 6))
             return all.enumerated().dropFirst(first).prefix(6).map { place, line in
-                let name = place == 0 ? label : TextWidth.padLeft("\(place + 1)", labelWidth - 1)
+                let name = place == first ? label : TextWidth.padLeft("\(place + 1)", labelWidth - 1)
                 return .field(name + " ", line, isFocused: isFocused && place == cursor, width: width - labelWidth)
             }
         case .choice: return [.choice(label, "‹ \(field.text) ›", isFocused: isFocused)]

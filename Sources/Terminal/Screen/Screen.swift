@@ -152,8 +152,7 @@ public final class Screen {
     /// Restores the terminal for another program, such as an editor, and then draws the last frame again. A ctrl-c
     /// meanwhile is meant for that program.
     public func lend<Value>(to work: () -> Value) -> Value {
-        defer { Signals.discardTyped() }
-        return withoutScreen(work)
+        Signals.droppingTyped { withoutScreen(work) }
     }
 
     private func withoutScreen<Value>(_ work: () -> Value) -> Value {

@@ -53,15 +53,24 @@ final class Signals {
         return handled.allSatisfy { sigismember(&blocked, $0) == 1 }
     }
 
-    /// Drops the signals that keys have sent to another program on this terminal. A pending signal that is set to be
-    /// ignored is discarded (POSIX, sigaction).
-    static func discardTyped() {
-        for number in [SIGINT, SIGQUIT, SIGTSTP] {
-            var handler = sigaction()
-            warren_default_signal(number, &handler)
-            signal(number, SIG_IGN)
-            warren_restore_signal(number, &handler)
+    /// Runs work while the signals that keys send are meant for another program on this terminal.
+    ///
+    /// Blocking them is not enough: the thread on which swift-subprocess 1.0 waits for programs lets all signals in.
+    static func droppingTyped<Value>(during work: () -> Value) -> Value {
+        // The other program would inherit SIG_IGN, but no handler.
+        let formers = [SIGINT, SIGQUIT, SIGTSTP].map { number in
+            var former = sigaction()
+            warren_handle_signal(number, { _ in }, &former)
+            return (number, former)
         }
+        defer {
+            for (number, var former) in formers {
+                // A pending signal that is set to be ignored is discarded (POSIX, sigaction).
+                signal(number, SIG_IGN)
+                warren_restore_signal(number, &former)
+            }
+        }
+        return work()
     }
 
     /// Stops the process and its job, as the terminal does for ctrl-z. Returns when the process continues.

@@ -100,6 +100,6 @@ extension Form {
 extension MoveOrder {
     /// What is different about a message that is published again.
     package static let changes =
-        "Messages keep their content. Changed: the broker's counters, CC (to CC-moved) and, for a queue, the routing key. "
+        "A move changes only the broker's counters, CC (to CC-moved) and, for a queue, the routing key. "
         + "Messages with another user's user-id stay. The move stops at a full queue."
 }

@@ -248,10 +248,12 @@ struct ListCopies: Request {
                 URL(filePath: copy.path).lastPathComponent
             )
         }
-        state.dialog = ChoiceMenu(title: "Copies", verb: "choose", key: "U", choices: lines, cursor: 0) {
+        state.dialog = ChoiceMenu(
+            title: "Copies: age, size and file", verb: "open", key: "U", choices: lines, cursor: 0
+        ) {
             place, state in
             state.dialog = ChoiceMenu(
-                title: lines[place].1, verb: "choose", key: "U",
+                title: lines[place].1, verb: "run", key: "U",
                 choices: [(" ", "restore to its queue"), (" ", "remove the file")], cursor: 0
             ) { choice, state in choice == 0 ? restore(found[place], &state) : state.confirm(removal(of: found[place]))
             }

@@ -48,7 +48,10 @@ extension Action {
         description: "bring back the last deleted queue, or a purge's copy",
         group: .change, isDangerous: true,
         needs: [
-            Precondition { $0.undoable.isEmpty ? "nothing to undo; no queue was deleted, or purged with a copy" : nil }
+            Precondition {
+                $0.undoable.isEmpty
+                    ? "nothing to undo; \($0.keyName(of: .copies)) lists the copies of purged queues" : nil
+            }
         ],
         run: { $0.askUndo() })
 }
