@@ -8,6 +8,7 @@ import json
 import os
 import pathlib
 import random
+import signal
 import subprocess
 import sys
 import time
@@ -199,8 +200,9 @@ def test_ctrl_c_ends_the_editor_and_not_the_console(new_place, warren):
     with place.console("orders", VISUAL="sh -c 'echo editing; exec sleep 600'") as console:
         browse(console, 1)
         console.press("e")
-        console.expect("editing")
-        console.press("\x03")
+        console.read_until("editing")
+        # As a terminal does for ctrl-c.
+        os.killpg(console.process.pid, signal.SIGINT)
         console.expect("nothing was sent")
         console.press("q")
         assert console.status() == 0
