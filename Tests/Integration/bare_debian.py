@@ -12,6 +12,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 
 from brokers import FREE_PORTS, Warren, eventually
 
@@ -49,13 +50,17 @@ def wait_for_screen(tmux, *texts):
 
 
 @contextlib.contextmanager
-def terminal(folder, command):
-    """Gives the command for tmux, and afterwards checks that q ends the program."""
+def terminal(folder, command, asks=False):
+    """Gives the command for tmux, and afterwards checks that q ends the program. One with clients asks first."""
     tmux = ["tmux", "-u", "-f", "/dev/null", "-S", tempfile.mktemp(dir=folder)]
     output(*tmux, "new-session", "-d", "-x", "80", "-y", "24", shlex.join(command) + "; echo exit $?; cat")
     try:
         yield tmux
         output(*tmux, "send-keys", "q")
+        if asks:
+            wait_for_screen(tmux, "Quit?")
+            time.sleep(1)  # A dialog ignores keys in its first 300 ms.
+            output(*tmux, "send-keys", "y")
         wait_for_screen(tmux, "exit 0")
     finally:
         output(*tmux, "kill-server")
@@ -71,7 +76,7 @@ def check_console(inside, broker):
 
 
 def check_demo(inside, folder):
-    with terminal(folder, [*inside, "warren", "demo"]) as tmux:
+    with terminal(folder, [*inside, "warren", "demo"], asks=True) as tmux:
         print(wait_for_screen(tmux, "orders.eu", "nodes 3/3", "dead letters").rstrip())
     check(True, "the demo runs on three nodes, and q ends it")
 

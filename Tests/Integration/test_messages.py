@@ -233,6 +233,15 @@ def test_without_amqp_a_queue_is_viewed_through_management(new_place, warren):
     assert place.ready("orders") == 1
 
 
+def settled(figure):
+    """A figure, once it has not changed for a second."""
+    last = None
+    while (now := figure()) != last:
+        last = now
+        time.sleep(1)
+    return now
+
+
 def kill_when(command, has_progressed):
     """Returns the error output of a command that is killed in the middle of its work."""
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as process:
@@ -258,7 +267,8 @@ def test_save_restore_move_and_purge_are_killed_and_lose_nothing(place, new_plac
     def with_kills(owner, words, progress, step):
         nonlocal announced
         for _ in range(kills):
-            goal = progress() + rng.randrange(1, step)
+            # RabbitMQ still stores messages of the last command, and these must not count as progress of the next.
+            goal = settled(progress) + rng.randrange(1, step)
             announced += kill_when(owner.command(*words, "--yes"), lambda: progress() >= goal).count(ANNOUNCEMENT)
         done = owner.messages(*words, "--yes")
         assert done.returncode == 0, done
