@@ -352,7 +352,7 @@ def test_a_queue_is_deleted_with_a_copy_only_once_it_is_empty_and_u_brings_it_ba
         console.press("2", "U")
         console.expect("Copies")
         console.press("\r", "j", "\r")
-        console.expect("can then no longer")
+        console.expect("Remove copy?", "restored.")
         console.press("y")
         eventually(lambda: len(list(place.folder.glob("warren/copies/*/*"))) == 1, "the removal")
     place.channel.basic_publish("amq.topic", "order.new", "new")
