@@ -10,6 +10,9 @@ internal import NIOCore
 /// A note says up to which line all are confirmed, so that the same restore goes on there, also after a kill. The note is
 /// of one state of one file, one target and one selection: any other restore begins at the first line.
 final class FileSource: MoveSource, @unchecked Sendable {
+    /// After so many lines the event loop sends their messages, so that the broker works while the next ones are read.
+    private static let linesPerTurn = 50
+
     private let order: MoveOrder
     private let file: RestoreFile
     private let reader: MessageFileReader
@@ -63,8 +66,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
             }
             notedLine = nextLine
         }
-        // Messages that are passed over fill no window, and must not keep the event loop.
-        for _ in 0..<MoveOrder.window {
+        for _ in 0..<Self.linesPerTurn {
             guard run.takesMore, !isExhausted else { return }
             do throws(MessageFileError) { try next()?.give(to: run.receive) } catch { damage = error.description }
         }
