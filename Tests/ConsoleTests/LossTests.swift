@@ -168,6 +168,19 @@ struct LossTests {
             ])
     }
 
+    @Test("a publish that is counted a moment before its confirm is not taken for a refused one")
+    func confirmUnderWay() throws {
+        func items(published: Int) throws -> [Attention.Item] {
+            try problems([]) { monitor in
+                Self.refused(&monitor)
+                monitor.channels.value?.items[0].messageStats?.publish = Measured(published, rate: 1.8)
+                monitor.channels.value?.items[0].messageStats?.confirm = Measured(40, rate: 1.6)
+            }
+        }
+        #expect(try items(published: 41).isEmpty)
+        #expect(try items(published: 43).map(\.brief) == ["~0.2/s of its publishes are refused"])
+    }
+
     @Test("publishers that are refused, blocked or waiting are not summed up as 0 late")
     func confirms() throws {
         func text(_ change: (inout MonitorState) -> Void) throws -> String {

@@ -133,11 +133,15 @@ extension ChannelInfo {
 
     /// Publishes per second that get a nack; nil if there are none to speak of. No broker counts nacks: they are the
     /// publishes that are neither confirmed nor waiting, by the counters and by the rates.
+    ///
+    /// RabbitMQ 4.3.6 can count a publish that is neither confirmed nor waiting yet. So the counters may lack the
+    /// publishes of one second, and always one.
     var refusedRate: Double? {
         guard confirm == true, let publish = messageStats?.publish, let confirms = messageStats?.confirm,
             let (published, confirmed) = both(publish.rate, confirms.rate),
             let waiting = messagesUnconfirmed.map(Double.init),
-            Double(publish.value) - Double(confirms.value) > waiting, published - confirmed - waiting > published / 10
+            Double(publish.value) - Double(confirms.value) > waiting + max(1, published),
+            published - confirmed - waiting > published / 10
         else { return nil }
         return published - confirmed
     }
