@@ -10,10 +10,6 @@ let settings: [SwiftSetting] = [
 /// Compiles the deliberate bugs of `PlantedFault`, with which tests show that their checks work. Not in the product.
 let plantedFaults = SwiftSetting.define("PLANTED_FAULTS", .when(configuration: .debug))
 
-/// For code that runs a few times a second, and for code that only connects other modules. Both shorten a release build.
-let small = settings + [.unsafeFlags(["-Osize"], .when(configuration: .release))]
-let cold = settings + [.unsafeFlags(["-Onone"], .when(configuration: .release))]
-
 let package = Package(
     name: "warren",
     platforms: [.macOS(.v15)],
@@ -158,7 +154,7 @@ let package = Package(
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ],
-            swiftSettings: small),
+            swiftSettings: settings),
         .target(
             name: "ManagementServer",
             dependencies: [
@@ -174,7 +170,7 @@ let package = Package(
             ],
             swiftSettings: settings),
         .target(
-            name: "Audit", dependencies: ["ManagementModel", "Pattern", "DrillModel", "Policy"], swiftSettings: small
+            name: "Audit", dependencies: ["ManagementModel", "Pattern", "DrillModel", "Policy"], swiftSettings: settings
         ),
         .target(
             name: "Monitor", dependencies: ["ManagementModel", "Pattern", "DrillModel", "Pagination"],
@@ -189,7 +185,7 @@ let package = Package(
                 .product(name: "SystemPackage", package: "swift-system"),
                 .product(name: "Yams", package: "Yams"),
             ],
-            swiftSettings: cold),
+            swiftSettings: settings),
         .target(
             name: "Console",
             dependencies: [
@@ -200,7 +196,7 @@ let package = Package(
             resources: ["dark", "light", "high-contrast", "colour-blind-safe", "terminal", "mono"].map {
                 .embedInCode("../../themes/\($0).yaml")
             },
-            swiftSettings: small),
+            swiftSettings: settings),
         .target(
             name: "LocalCluster",
             dependencies: [
@@ -227,7 +223,7 @@ let package = Package(
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ],
-            swiftSettings: small),
+            swiftSettings: settings),
         .executableTarget(
             name: "warren",
             dependencies: [
@@ -237,7 +233,7 @@ let package = Package(
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
             ],
-            swiftSettings: cold),
+            swiftSettings: settings),
 
         .testTarget(name: "AuthTests", dependencies: ["Auth"], swiftSettings: settings),
         .testTarget(name: "AMQPTests", dependencies: ["AMQP", "POSIX", "SeededRandom"], swiftSettings: settings),
