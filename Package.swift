@@ -10,6 +10,10 @@ let settings: [SwiftSetting] = [
 /// Compiles the deliberate bugs of `PlantedFault`, with which tests show that their checks work. Not in the product.
 let plantedFaults = SwiftSetting.define("PLANTED_FAULTS", .when(configuration: .debug))
 
+/// For code that runs a few times a second, and for code that only connects other modules. Both shorten a release build.
+let small = settings + [.unsafeFlags(["-Osize"], .when(configuration: .release))]
+let cold = settings + [.unsafeFlags(["-Onone"], .when(configuration: .release))]
+
 let package = Package(
     name: "warren",
     platforms: [.macOS(.v15)],
@@ -154,7 +158,7 @@ let package = Package(
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ],
-            swiftSettings: settings),
+            swiftSettings: small),
         .target(
             name: "ManagementServer",
             dependencies: [
@@ -170,7 +174,7 @@ let package = Package(
             ],
             swiftSettings: settings),
         .target(
-            name: "Audit", dependencies: ["ManagementModel", "Pattern", "DrillModel", "Policy"], swiftSettings: settings
+            name: "Audit", dependencies: ["ManagementModel", "Pattern", "DrillModel", "Policy"], swiftSettings: small
         ),
         .target(
             name: "Monitor", dependencies: ["ManagementModel", "Pattern", "DrillModel", "Pagination"],
@@ -185,7 +189,7 @@ let package = Package(
                 .product(name: "SystemPackage", package: "swift-system"),
                 .product(name: "Yams", package: "Yams"),
             ],
-            swiftSettings: settings),
+            swiftSettings: cold),
         .target(
             name: "Console",
             dependencies: [
@@ -196,7 +200,7 @@ let package = Package(
             resources: ["dark", "light", "high-contrast", "colour-blind-safe", "terminal", "mono"].map {
                 .embedInCode("../../themes/\($0).yaml")
             },
-            swiftSettings: settings),
+            swiftSettings: small),
         .target(
             name: "LocalCluster",
             dependencies: [
@@ -223,7 +227,7 @@ let package = Package(
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ],
-            swiftSettings: settings),
+            swiftSettings: small),
         .executableTarget(
             name: "warren",
             dependencies: [
@@ -233,7 +237,7 @@ let package = Package(
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
             ],
-            swiftSettings: settings),
+            swiftSettings: cold),
 
         .testTarget(name: "AuthTests", dependencies: ["Auth"], swiftSettings: settings),
         .testTarget(name: "AMQPTests", dependencies: ["AMQP", "POSIX", "SeededRandom"], swiftSettings: settings),
