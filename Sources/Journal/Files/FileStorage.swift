@@ -196,7 +196,9 @@ public final class FileStorage: Storage, @unchecked Sendable {
             guard access(name, F_OK) != 0, directory.freeBytes.map({ $0 / Self.plenty >= roomBytes }) ?? true,
                 let file = try? SystemCall.open(draft, O_WRONLY | O_CREAT, doing: "made")
             else { return }
-            let zeros = [UInt8](repeating: 0, count: min(roomBytes, Self.zerosBytes))
+            // Larger than one write: once glibc has freed a block of this size, it keeps the connections' buffers in its
+            // heap (mallopt(3), M_MMAP_THRESHOLD). Without that the broker is an eighth slower.
+            let zeros = [UInt8](repeating: 0, count: 1 << 20).prefix(min(roomBytes, Self.zerosBytes))
             var isWhole = true
             for place in stride(from: 0, to: roomBytes, by: zeros.count) where isWhole {
                 let written: Void? = zeros.withUnsafeBytes {
