@@ -184,9 +184,6 @@ public final class FileStorage: Storage, @unchecked Sendable {
     /// the same moment, and a write that finds the disk full ends its node.
     private static let plenty = 16
 
-    /// Linux caches a file in pieces as large as the writes that made it, and a small sync has to search its whole piece.
-    private static let zerosBytes = 64 << 10
-
     /// Fills a file with zeros for the next segment: writing into existing blocks costs the disk half as much as making
     /// a file grow. If this fails, or little room is left on the disk, the segment is a file that grows.
     private func prepare() {
@@ -196,9 +193,7 @@ public final class FileStorage: Storage, @unchecked Sendable {
             guard access(name, F_OK) != 0, directory.freeBytes.map({ $0 / Self.plenty >= roomBytes }) ?? true,
                 let file = try? SystemCall.open(draft, O_WRONLY | O_CREAT, doing: "made")
             else { return }
-            // Larger than one write: once glibc has freed a block of this size, it keeps the connections' buffers in its
-            // heap (mallopt(3), M_MMAP_THRESHOLD). Without that the broker is an eighth slower.
-            let zeros = [UInt8](repeating: 0, count: 1 << 20).prefix(min(roomBytes, Self.zerosBytes))
+            let zeros = [UInt8](repeating: 0, count: min(roomBytes, 1 << 20))
             var isWhole = true
             for place in stride(from: 0, to: roomBytes, by: zeros.count) where isWhole {
                 let written: Void? = zeros.withUnsafeBytes {
