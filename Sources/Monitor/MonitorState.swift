@@ -9,7 +9,7 @@ public struct MonitorState: Sendable {
     /// The addresses of all endpoints, in the order they are tried.
     public var endpoints: [String]
     /// What the endpoint that answered last can do; `nil` only until the first answer.
-    public var capabilities: EndpointCapabilities?
+    @Indirect public var capabilities: EndpointCapabilities?
     /// Whether the endpoint answers.
     public var status: MonitorStatus = .connecting
     /// Whether refreshing is paused.
@@ -20,13 +20,13 @@ public struct MonitorState: Sendable {
     public var time: Duration = .zero
 
     /// Totals and rates of the broker.
-    public var overview = Sample<Overview>()
+    @Indirect public var overview = Sample<Overview>()
     /// The nodes.
     public var nodes = Sample<[NodeInfo]>()
     /// The last page of queues received, with computed rates if the endpoint provides only counters.
     public var queues = Sample<Page<QueueInfo>>()
     /// How ``queues`` was made from the counts of all queues; nil for a page that the broker has made.
-    public var counted: CountedQueues?
+    @Indirect public var counted: CountedQueues?
     /// Whether the broker has so many queues that they are counted, if the order and the filter allow it.
     public var hasManyQueues = false
     /// The request that ``queues`` answers, which differs from ``wantedQueues`` until the answer to a new request
@@ -43,11 +43,11 @@ public struct MonitorState: Sendable {
     /// The vhosts that the user may see.
     public var vhosts = Sample<[VhostInfo]>()
     /// The details of the open object.
-    public var detail = Sample<Detail>()
+    @Indirect public var detail = Sample<Detail>()
     /// The injected faults, if the endpoint supports them.
     public var faults = Sample<FaultState>()
     /// The last timeline of an endpoint that records one.
-    public var timeline = Sample<ClusterTimeline>()
+    @Indirect public var timeline = Sample<ClusterTimeline>()
     /// The leaders of the watched queues.
     public var leadership = Sample<[QueueLeadership]>()
     /// The queues that ``leadership`` was requested for: ``watched`` at that time.
@@ -57,11 +57,11 @@ public struct MonitorState: Sendable {
     /// The watched queues that the user added: no other queue takes their place.
     public var watchedByUser: Set<QueueID> = []
     /// The recorded history of the cluster, from the endpoint's timeline or from polls.
-    public var recording = FailoverRecording()
+    @Indirect public var recording = FailoverRecording()
     /// What the last probe has measured, also after its end; nil if none was started.
-    public var probe: ProbeReading?
+    @Indirect public var probe: ProbeReading?
     /// What the nodes have answered one by one. ``cluster`` draws the conclusions.
-    public var evidence = NodeEvidence()
+    @Indirect public var evidence = NodeEvidence()
     /// The newest of those answers, for recordings.
     public var signals: [NodeSignal] = []
     /// When the counts in ``queues`` were last replaced by those from Prometheus, while the list itself hung.
@@ -71,7 +71,7 @@ public struct MonitorState: Sendable {
     /// Whether the state comes from a file, so that what it lacks will never arrive.
     public var isRecorded = false
     /// Past samples for charts.
-    public var history = History()
+    @Indirect public var history = History()
 
     /// Creates the state before the first answer.
     public init(endpoints: [String], queues: QueuePageRequest = QueuePageRequest()) {

@@ -81,7 +81,7 @@ struct SideEffectTests {
     func exclusiveQueues() async throws {
         let broker = Broker(
             queueList: [("own", "client"), ("foreign", "other"), ("new", nil)].map { (name, owner: String?) in
-                queue(name) { ($0.exclusive, $0.owner) = (true, owner.map(QueueInfo.Owner.init(name:))) }
+                queue(name) { ($0.exclusive, $0.owner) = (true, owner.map(QueueFields.Owner.init(name:))) }
             } + [queue("temporary") { $0.autoDelete = true }], consumerList: nil)
         #expect(
             try await broker.says(.closeConnection("client", reason: "")) == [

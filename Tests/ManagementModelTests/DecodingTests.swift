@@ -106,14 +106,14 @@ import Testing
     @Test(
         "a field of the wrong type is not provided and costs nothing else",
         arguments: [
-            (#""memory": """#, \QueueInfo.memory), (#""memory": null"#, \.memory),
+            (#""memory": """#, \QueueFields.memory), (#""memory": null"#, \.memory),
             (#""messages": "many""#, \.messages), (#""messages": {}"#, \.messages),
             (#""consumers": 1.5"#, \.consumers), (#""messages": 99999999999999999999999"#, \.messages),
-        ] as [(String, any KeyPath<QueueInfo, Int?> & Sendable)])
-    func wrongTypes(field: String, path: any KeyPath<QueueInfo, Int?> & Sendable) throws {
+        ] as [(String, any KeyPath<QueueFields, Int?> & Sendable)])
+    func wrongTypes(field: String, path: any KeyPath<QueueFields, Int?> & Sendable) throws {
         let text = #"{"vhost": "/", "name": "q", "messages_ready": 7, "# + field + "}"
         let queue = try decode(QueueInfo.self, text)
-        #expect(queue[keyPath: path] == nil)
+        #expect(queue.fields[keyPath: path] == nil)
         #expect(queue.messagesReady == 7)
     }
 

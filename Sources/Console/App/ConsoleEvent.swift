@@ -5,7 +5,7 @@ import Monitor
 import Terminal
 
 /// Something that happened to the console.
-enum ConsoleEvent: Sendable {
+indirect enum ConsoleEvent: Sendable {
     /// A key was pressed.
     case key(Key)
     /// A text was pasted.

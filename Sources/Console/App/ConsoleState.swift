@@ -17,10 +17,10 @@ public struct ConsoleState: Sendable {
     /// The panel that is open.
     public internal(set) var panel: PanelID
     /// The colours in use.
-    var theme: Theme
+    @Indirect var theme: Theme
 
     /// The choices that the next console starts with.
-    var preferences = Preferences()
+    @Indirect var preferences = Preferences()
 
     /// What the terminal can draw besides letters.
     public var glyphs = GlyphSet.braille
@@ -28,7 +28,7 @@ public struct ConsoleState: Sendable {
     /// Whether this is a snapshot to print, without keys and selection.
     var isSnapshot = false
     /// Decides whether changes are allowed.
-    var gate: Gate
+    @Indirect var gate: Gate
     /// The page of queues to ask for. Its vhost is that of every list.
     var pageRequest: QueuePageRequest
     private var lists: [PanelID: ObjectList] = [:]
@@ -51,17 +51,17 @@ public struct ConsoleState: Sendable {
     /// The changes that were sent and not answered, the oldest first.
     var unknownResults: [UnknownResult] = []
     /// The action that ran last. The open dialog belongs to it.
-    var lastAction: Action?
+    @Indirect var lastAction: Action?
     /// The changes of this console that can be undone, the last one at the end.
     var undoable: [Undo] = []
     /// The other brokers that are open.
-    var others = OtherBrokers()
+    @Indirect var others = OtherBrokers()
     /// The context that the user waits for; meanwhile keys do nothing.
-    var opening: ContextOpening?
+    @Indirect var opening: ContextOpening?
     /// Finds problems that appear; nil if the user is not told of them, and while another broker is on the screen.
     @Indirect var problems: ProblemWatch?
     /// The problems of the state on the screen.
-    var attention = Attention()
+    @Indirect var attention = Attention()
     /// The commands typed so far.
     var commandHistory = CommandHistory()
     /// The guided tour; nil if there is none or the user has hidden it.
@@ -73,7 +73,7 @@ public struct ConsoleState: Sendable {
     @Indirect var past = StateHistory()
     /// Nil unless the console plays a recording.
     var playback: Playback?
-    var follower = ScreenFollower()
+    @Indirect var follower = ScreenFollower()
     /// When the selection last moved; the detail is requested once the selection rests.
     var selectedAt: Duration = .zero
     private var lastTicket = 0
@@ -81,9 +81,9 @@ public struct ConsoleState: Sendable {
     /// Creates the state of a console before the first answer.
     public init(settings: ConsoleSettings, monitor: MonitorState, size: Size, panel: PanelID = .overview) {
         self.settings = settings
-        gate = Gate(isReadOnly: settings.isReadOnly, lock: settings.lock)
+        var gate = Gate(isReadOnly: settings.isReadOnly, lock: settings.lock)
         if settings.context?.isReadOnly == true { gate.readOnlyContext = settings.context?.name }
-
+        self.gate = gate
         problems = ProblemWatch(settings.notify, since: .zero)
         self.monitor = monitor
         self.size = size

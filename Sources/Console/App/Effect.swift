@@ -2,7 +2,7 @@ import Config
 import Monitor
 
 /// Something that the pure part of the console requests and the runner does.
-enum Effect: Hashable, Sendable {
+indirect enum Effect: Hashable, Sendable {
     /// Send this command to the monitor.
     case monitor(MonitorCommand)
     /// Read the object of a change again, for the confirmation; answer with ``ConsoleEvent/reread(_:_:)``.

@@ -11,13 +11,13 @@ struct QueueRecord: Sendable {
     }
 
     /// The counts, then the rates, then value and rate of each counter: the order of ``figures`` in a file.
-    private static var counts: [WritableKeyPath<QueueInfo, Int?>] {
+    private static var counts: [WritableKeyPath<QueueFields, Int?>] {
         [
             \.messagesReady, \.messagesUnacknowledged, \.messages, \.consumers, \.memory, \.messageBytes,
             \.messageBytesPersistent, \.messageBytesReady, \.messageBytesUnacknowledged,
         ]
     }
-    private static var rates: [WritableKeyPath<QueueInfo, RateDetails?>] {
+    private static var rates: [WritableKeyPath<QueueFields, RateDetails?>] {
         [\.messagesDetails, \.messagesReadyDetails, \.messagesUnacknowledgedDetails]
     }
 
@@ -31,7 +31,7 @@ struct QueueRecord: Sendable {
         let (counts, rates, counters) = (counts, rates, MessageStats.counters)
         func rounded(_ rate: Double?) -> Double? { rate.flatMap { $0.isFinite ? ($0 * 100).rounded() / 100 : nil } }
         return queues.map { queue in
-            var rest = queue
+            var rest = queue.fields
             var figures = counts.map { rest[keyPath: $0].take().map(Double.init) }
             figures +=
                 rates.map { rounded(rest[keyPath: $0].take()?.rate) } + [rounded(rest.consumerUtilisation.take())]
@@ -42,8 +42,8 @@ struct QueueRecord: Sendable {
                 }
             }
             figures = Array(figures.prefix((figures.lastIndex { $0 != nil } ?? -1) + 1))
-            guard let old = known[queue.id], old.shape.queue == rest else {
-                return QueueRecord(shape: Shape(rest), figures: figures)
+            guard let old = known[queue.id], old.shape.queue.fields == rest else {
+                return QueueRecord(shape: Shape(QueueInfo(rest)), figures: figures)
             }
             return old.figures == figures ? old : QueueRecord(shape: old.shape, figures: figures)
         }
@@ -53,7 +53,7 @@ struct QueueRecord: Sendable {
     static func queues(of records: [QueueRecord]) -> [QueueInfo] {
         let (counts, rates, counters) = (counts, rates, MessageStats.counters)
         return records.map { record in
-            var (queue, figures) = (record.shape.queue, record.figures[...])
+            var (queue, figures) = (record.shape.queue.fields, record.figures[...])
             func next() -> Double? { figures.popFirst() ?? nil }
             for path in counts { queue[keyPath: path] = next().flatMap { Int(exactly: $0) } }
             for path in rates { queue[keyPath: path] = next().map { RateDetails(rate: $0) } }
@@ -62,7 +62,7 @@ struct QueueRecord: Sendable {
                 let (value, rate) = (next().flatMap { Int(exactly: $0) }, next())
                 queue.messageStats?[keyPath: path] = value.map { Measured($0, rate: rate) }
             }
-            return queue
+            return QueueInfo(queue)
         }
     }
 }

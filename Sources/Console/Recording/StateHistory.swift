@@ -5,7 +5,7 @@ import Monitor
 /// A state of the monitor without what the moments before it can tell: history and timeline.
 struct Moment: Sendable {
     /// Its page of queues has no items.
-    var state: MonitorState
+    @Indirect var state: MonitorState
     var queues: [QueueRecord]
     /// What the timeline has gained since the moment before.
     var timeline: ClusterTimeline
@@ -27,7 +27,7 @@ struct StateHistory: Sendable {
     /// Oldest first.
     private(set) var moments: [Moment] = []
     /// The newest state, while further answers of the same refresh may join it.
-    private var open: MonitorState?
+    @Indirect private var open: MonitorState?
     /// The timeline at the last moment.
     private var recording = FailoverRecording()
     /// The queues at the last moment.
@@ -35,7 +35,7 @@ struct StateHistory: Sendable {
     /// The time of the state on the screen; nil while the screen shows the present.
     private(set) var shownTime: Duration?
     /// The newest state, while an older one is on the screen. A replay has none.
-    private(set) var present: MonitorState?
+    @Indirect private(set) var present: MonitorState?
 
     init(_ moments: [Moment] = []) { self.moments = moments }
 

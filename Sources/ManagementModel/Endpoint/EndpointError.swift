@@ -1,7 +1,7 @@
 /// Why an endpoint did not do what it was asked: what happened, to what, and what to do.
 ///
 /// No case ever carries credentials: addresses are given without userinfo, resources by kind and name.
-public enum EndpointError: Error, Hashable, Sendable {
+public indirect enum EndpointError: Error, Hashable, Sendable {
     /// No connection: nothing listens, the name is unknown, or the connection broke. With `atProxy` the proxy has
     /// failed, and the reason ends with its own advice.
     case unreachable(_ address: String, reason: String, atProxy: Bool = false)

@@ -2,7 +2,40 @@
 ///
 /// A queue may be a stub: declared moments ago, or its node is down, so that it has a name and no statistics.
 /// `nil` means "not provided" and is shown as "–"; 0 is a measurement.
+///
+/// It has the properties of ``QueueFields``. They take a kilobyte, so pages, rows and recordings share them.
+@dynamicMemberLookup
 public struct QueueInfo: Hashable, Sendable, Codable {
+    @usableFromInline var storage: Indirect<QueueFields>
+
+    /// A queue with these fields.
+    public init(_ fields: QueueFields) { storage = Indirect(wrappedValue: fields) }
+
+    /// A queue of which only the identity is known.
+    public init(vhost: String, name: String) { self.init(QueueFields(vhost: vhost, name: name)) }
+
+    /// - Throws: Unless the JSON is an object with vhost and name.
+    public init(from decoder: any Decoder) throws { self.init(try QueueFields(from: decoder)) }
+
+    /// Writes the fields that are provided, under RabbitMQ's names.
+    public func encode(to encoder: any Encoder) throws { try fields.encode(to: encoder) }
+
+    /// Its identity.
+    public var id: QueueID { QueueID(vhost: self.vhost, name: self.name) }
+
+    /// A copy of all fields.
+    public var fields: QueueFields { storage.wrappedValue }
+
+    /// Makes `queue.name` one read from memory. The key path `\QueueInfo.name` is much slower (Swift 6.3), so use a
+    /// closure for long lists.
+    @inlinable public subscript<Value>(dynamicMember field: WritableKeyPath<QueueFields, Value>) -> Value {
+        @inline(__always) get { storage.box.value[keyPath: field] }
+        @inline(__always) set { storage.wrappedValue[keyPath: field] = newValue }
+    }
+}
+
+/// All that a broker reports of a queue.
+public struct QueueFields: Hashable, Sendable, Codable {
     /// The vhost it lives in.
     public var vhost: String
     /// Its name within the vhost.
@@ -106,11 +139,7 @@ public struct QueueInfo: Hashable, Sendable, Codable {
         public init(name: String) { self.name = name }
     }
 
-    /// Its identity.
-    public var id: QueueID { QueueID(vhost: vhost, name: name) }
-
-    /// A queue of which only the identity is known.
-    public init(vhost: String, name: String) {
+    init(vhost: String, name: String) {
         self.vhost = vhost
         self.name = name
         arguments = [:]
@@ -157,7 +186,7 @@ public struct QueueInfo: Hashable, Sendable, Codable {
         arguments = container.table(.arguments)
         type = container.text(.type) ?? arguments["x-queue-type"]?.stringValue
         // The list without statistics has another name for this type.
-        if type == "MQTT QoS 0" { type = Self.mqttQoS0Type }
+        if type == "MQTT QoS 0" { type = QueueInfo.mqttQoS0Type }
         durable = container.lenient(.durable)
         autoDelete = container.lenient(.autoDelete)
         exclusive = container.lenient(.exclusive)

@@ -42,13 +42,13 @@ extension QueueInfo {
     /// A queue of which only the counts are known.
     init(_ entry: QueueCounts.Entry) {
         self.init(vhost: entry.id.vhost, name: entry.id.name)
-        (type, node) = (entry.type, entry.node)
+        (self.type, self.node) = (entry.type, entry.node)
         setCounts(from: entry)
     }
 
     mutating func setCounts(from entry: QueueCounts.Entry) {
-        (messagesReady, messagesUnacknowledged) = (entry.ready, entry.unacknowledged)
-        (messages, consumers) = (entry.messages, entry.consumers ?? consumers)
+        (self.messagesReady, self.messagesUnacknowledged) = (entry.ready, entry.unacknowledged)
+        (self.messages, self.consumers) = (entry.messages, entry.consumers ?? self.consumers)
     }
 
     /// A queue with every figure that the counts have, to find out what can be sorted and filtered by them.

@@ -117,7 +117,7 @@ extension ClusterPoll {
 
 extension QueueInfo {
     /// Whether the state says that the queue serves no clients.
-    public var isDown: Bool { ["down", "stopped", "crashed", "minority"].contains(state) }
+    public var isDown: Bool { ["down", "stopped", "crashed", "minority"].contains(self.state) }
 }
 
 extension Int {

@@ -139,7 +139,7 @@ public struct History: Sendable {
 private struct QueueHistory: Sendable {
     var points = Ring<QueuePoint>(capacity: History.queueCapacity)
     var lastSeen: Duration = .zero
-    private var counters: (time: Duration, stats: MessageStats)?
+    @Indirect private var counters: (time: Duration, stats: MessageStats)?
 
     mutating func record(countsOf sample: QueueInfo, at time: Duration) {
         var point = QueuePoint(sample, at: time)

@@ -126,8 +126,8 @@ extension Page<QueueInfo> {
 extension QueueInfo {
     /// A quorum queue takes the counts of its row in the list without statistics.
     fileprivate mutating func recount(by own: QueueInfo?) {
-        guard type == "quorum", let own, own.messages != nil else { return }
-        (messages, messagesReady, messagesUnacknowledged) = (
+        guard self.type == "quorum", let own, own.messages != nil else { return }
+        (self.messages, self.messagesReady, self.messagesUnacknowledged) = (
             own.messages, own.messagesReady, own.messagesUnacknowledged
         )
     }

@@ -97,7 +97,7 @@ extension Node {
         info.exclusive = queue.settings.exclusiveOwner != nil
         // Each node numbers its own connections.
         if queue.isLocal, let owner = queue.settings.exclusiveOwner {
-            info.owner = connections[owner].map { QueueInfo.Owner(name: $0.name) }
+            info.owner = connections[owner].map { QueueFields.Owner(name: $0.name) }
         }
         info.arguments = queue.settings.arguments.json
         let policy = queue.policy

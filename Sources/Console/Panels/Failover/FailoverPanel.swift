@@ -281,5 +281,5 @@ struct FailoverPanel: Panel {
 
 extension QueueInfo {
     /// What the Failover panel calls its type.
-    var failoverType: String { mirrors?.isEmpty == false ? "mirrored" : type ?? "" }
+    var failoverType: String { self.mirrors?.isEmpty == false ? "mirrored" : self.type ?? "" }
 }

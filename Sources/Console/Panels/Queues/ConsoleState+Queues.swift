@@ -46,8 +46,8 @@ extension QueueInfo {
     /// Takes the members from their own state: RabbitMQ (4.3.6) still reports a leader that was removed.
     fileprivate mutating func follow(_ replicas: [ReplicaStatus]) {
         guard !replicas.isEmpty else { return }
-        members = replicas.map(\.node)
-        online = online?.filter { node in replicas.contains { $0.node == node && $0.isUp } }
-        leader = replicas.first { $0.state == "leader" }?.node ?? leader
+        self.members = replicas.map(\.node)
+        self.online = self.online?.filter { node in replicas.contains { $0.node == node && $0.isUp } }
+        self.leader = replicas.first { $0.state == "leader" }?.node ?? self.leader
     }
 }

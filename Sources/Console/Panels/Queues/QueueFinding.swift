@@ -228,12 +228,12 @@ struct Delay: Hashable, Sendable {
 
 extension QueueInfo {
     /// Whether it is a stream: its messages stay, read or not.
-    var isStream: Bool { type == "stream" }
+    var isStream: Bool { self.type == "stream" }
 
     /// The count of a stream in words. RabbitMQ, whose streams have members, counts each stored offset as a message
     /// too.
     func streamCount(_ count: Int) -> String {
-        (members == nil || count == 0 ? "" : "up to ") + Figures.messages(count)
+        (self.members == nil || count == 0 ? "" : "up to ") + Figures.messages(count)
     }
 }
 

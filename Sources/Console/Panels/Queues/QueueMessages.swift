@@ -68,23 +68,23 @@ extension QueueInfo {
     /// The messages that are neither ready nor unacknowledged: delayed ones and dead letters of a quorum queue. Every
     /// list has the three figures that this needs.
     var heldBack: Int {
-        guard type == "quorum" || type == nil, let messages, let messagesReady, let messagesUnacknowledged else {
-            return 0
-        }
-        return [messagesReady, messagesUnacknowledged].reduce(max(0, messages)) { max(0, $0 - max(0, $1)) }
+        guard self.type == "quorum" || self.type == nil, let all = self.messages, let ready = self.messagesReady,
+            let unacked = self.messagesUnacknowledged
+        else { return 0 }
+        return [ready, unacked].reduce(max(0, all)) { max(0, $0 - max(0, $1)) }
     }
 
     /// The figures of those messages for the line above the charts; none that are 0.
     var heldBackFigures: [(String, String)] {
-        [("delayed", messagesDelayed), ("dead letters", messagesDeadLettered)].filter { $0.1 ?? 0 > 0 }
+        [("delayed", self.messagesDelayed), ("dead letters", self.messagesDeadLettered)].filter { $0.1 ?? 0 > 0 }
             .map { ($0.0, Figures.count($0.1)) }
     }
 
     /// Whether its dead letters do not get away. While all is well, a few are always on their way: RabbitMQ forwards 32
     /// at a time (`dead_letter_worker_consumer_prefetch`), and the length of the queue keeps changing.
     var hasDeadLetterBacklog: Bool {
-        guard let count = messagesDeadLettered, count > 0 else { return false }
-        return count > 32 || messagesDetails?.rate ?? 0 == 0
+        guard let count = self.messagesDeadLettered, count > 0 else { return false }
+        return count > 32 || self.messagesDetails?.rate ?? 0 == 0
     }
 
     /// Its dead-letter exchange.
@@ -96,11 +96,11 @@ extension QueueInfo {
     }
 
     /// How many of its members are down; nil if it has none, or the broker does not say.
-    var membersDown: Int? { both(members, online).map { Set($0).subtracting($1).count } }
+    var membersDown: Int? { both(self.members, self.online).map { Set($0).subtracting($1).count } }
 
     /// The ready messages by priority, the highest first.
     fileprivate var priorities: [(priority: Int, count: Int)] {
-        (messagesByPriority ?? [:]).compactMap { both(Int($0.key), $0.value) }.sorted { $0.0 > $1.0 }
+        (self.messagesByPriority ?? [:]).compactMap { both(Int($0.key), $0.value) }.sorted { $0.0 > $1.0 }
     }
 }
 

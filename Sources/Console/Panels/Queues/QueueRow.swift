@@ -121,7 +121,7 @@ extension QueueInfo {
     /// The rate of a counter. RabbitMQ leaves out the counters of events that never happened, so a missing counter is
     /// 0. Nil if there are no statistics at all, or no rates.
     func rate(_ counter: KeyPath<MessageStats, Measured?>) -> Double? {
-        guard let stats = messageStats else { return nil }
+        guard let stats = self.messageStats else { return nil }
         guard let measured = stats[keyPath: counter] else { return stats.hasRates ? 0 : nil }
         return measured.rate
     }

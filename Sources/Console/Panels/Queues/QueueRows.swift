@@ -26,20 +26,20 @@ enum QueueRows {
 
     private static let all: [QueueColumn] = [
         .init(
-            .name("NAME", 10, "the queue's name, after its vhost if several vhosts are listed", \.name)
+            .name("NAME", 10, "the queue's name, after its vhost if several vhosts are listed") { $0.name }
                 .field("name", "the queue's full name").searched.wider((70, 16)), by: .name),
-        .init(.field("vhost", "the vhost it is in", text: \.vhost)),
+        .init(.field("vhost", "the vhost it is in", text: { $0.vhost })),
         .init(
-            .text("TYPE", 8, 2, "classic, mirrored (classic with mirrors), quorum, stream or MQTT (QoS 0)", \.type)
+            .text("TYPE", 8, 2, "classic, mirrored (classic with mirrors), quorum, stream or MQTT (QoS 0)") { $0.type }
                 .field("type", "classic, quorum or stream").styled(.dim), by: .type
         ) { $0.written(\.typeWord) },
         .init(
-            .text("STATE", 8, 0, "the queue's state: running, idle, flow, down, minority …", \.state)
+            .text("STATE", 8, 0, "the queue's state: running, idle, flow, down, minority …") { $0.state }
                 .field("state", "running, idle, flow, down, minority …")
                 .styled(.critical) { $0.state.map(QueueRow.worksInState) == false }, by: .state
         ),
         .init(
-            .count("READY", 6, 0, "messages waiting for a consumer", \.messagesReady).field("ready").dimmedIfZero,
+            .count("READY", 6, 0, "messages waiting for a consumer") { $0.messagesReady }.field("ready").dimmedIfZero,
             by: .messagesReady
         ) {
             $0.written { Figures.count($0.queue.messagesReady) + ($0.isLosing || $0.isRefusing ? "!" : "") }
@@ -48,9 +48,7 @@ enum QueueRows {
         .init(
             .count(
                 "UNACK", unackedWidth, 0,
-                "unacknowledged deliveries / prefetch limit of all consumers; ! if they are stuck",
-                \.messagesUnacknowledged
-            ).field("unacked", "deliveries not acknowledged").dimmedIfZero, by: .messagesUnacknowledged
+                "unacknowledged deliveries / prefetch limit of all consumers; ! if they are stuck") { $0.messagesUnacknowledged }.field("unacked", "deliveries not acknowledged").dimmedIfZero, by: .messagesUnacknowledged
         ) {
             $0.written { fitted($0.unackedText + ($0.isStalled ? "!" : "")) }.styled(.warning, if: \.isStalled)
         },
@@ -64,7 +62,7 @@ enum QueueRows {
             .number("ACK/s", 6, 5, "acknowledgements per second") { $0.rate(\.ack) }.field("ack").from(90).dimmedIfZero,
             by: .ackRate),
         .init(
-            .count("CONS", 5, 1, "consumers attached; ! if messages are ready and there is no consumer", \.consumers)
+            .count("CONS", 5, 1, "consumers attached; ! if messages are ready and there is no consumer") { $0.consumers }
                 .field("consumers", "consumers attached").dimmedIfZero, by: .consumers
         ) {
             $0.written { Figures.count($0.queue.consumers) + ($0.lacksConsumer ? "!" : "") }
@@ -83,33 +81,33 @@ enum QueueRows {
                 .written(features).styled(.dim)
                 .spelled { queue in flags(queue).map { $0.isSet ? $0.word : nil } }),
         .init(
-            .count("TOTAL", 6, 8, "ready, unacknowledged and held together", \.messages).from(wide).dimmedIfZero
+            .count("TOTAL", 6, 8, "ready, unacknowledged and held together") { $0.messages }.from(wide).dimmedIfZero
                 .field("total", "all messages: ready, unacknowledged, delayed, dead letters"), by: .messages),
         .init(
             .count("HELD", 5, 9, "messages that a quorum queue delays or keeps as dead letters", \.heldBack).from(140)
                 .field("held", "delayed messages and dead letters together")
                 .written { $0.heldBack > 0 ? Figures.count($0.heldBack) : "" }),
-        .init(.field("delayed", "messages that wait for a delayed retry", count: \.messagesDelayed)),
-        .init(.field("returned", "ready messages that were delivered before", count: \.messagesReturned)),
+        .init(.field("delayed", "messages that wait for a delayed retry", count: { $0.messagesDelayed })),
+        .init(.field("returned", "ready messages that were delivered before", count: { $0.messagesReturned })),
         .init(
-            .field("dead-letters", "dead letters that their target has not confirmed", count: \.messagesDeadLettered)),
+            .field("dead-letters", "dead letters that their target has not confirmed", count: { $0.messagesDeadLettered })),
         .init(.field("members-down", "members of a quorum queue or stream that are down", count: \.membersDown)),
         .init(
-            .bytes("BYTES", 6, 10, "size of the message bodies", \.messageBytes).field("bytes").from(wide).dimmedIfZero),
+            .bytes("BYTES", 6, 10, "size of the message bodies") { $0.messageBytes }.field("bytes").from(wide).dimmedIfZero),
         .init(
-            .bytes("MEM", 6, 9, "memory of the queue's process", \.memory).field("memory").from(wide)
+            .bytes("MEM", 6, 9, "memory of the queue's process") { $0.memory }.field("memory").from(wide)
                 .styled(.dim) { $0.memory == nil }, by: .memory),
         .init(
             .text("NODE", 16, 11, "the node that stores or leads the queue") { $0.leader ?? $0.node }.field("node")
                 .from(wide).styled(.dim), by: .node),
-        .init(.text("POLICY", 12, 12, "the policy that applies", \.policy).field("policy").from(wide).styled(.dim)),
+        .init(.text("POLICY", 12, 12, "the policy that applies") { $0.policy }.field("policy").from(wide).styled(.dim)),
         .init(
             .picture("UTIL", 5, 13, "consumer utilisation: the share of time in which the queue could deliver at once")
                 .aligned(right: true).from(wide).styled(.dim) { $0.consumerUtilisation == nil }
                 .written { $0.consumerUtilisation.map { Figures.percent(min($0, 1)) + "%" } }),
-        .init(.field("durable", "whether it survives a restart", flag: \.durable)),
-        .init(.field("auto-delete", "whether it is deleted when its last consumer leaves", flag: \.autoDelete)),
-        .init(.field("exclusive", "whether it belongs to one connection", flag: \.exclusive)),
+        .init(.field("durable", "whether it survives a restart", flag: { $0.durable })),
+        .init(.field("auto-delete", "whether it is deleted when its last consumer leaves", flag: { $0.autoDelete })),
+        .init(.field("exclusive", "whether it belongs to one connection", flag: { $0.exclusive })),
     ]
 
     static let columns = all.map(\.shown)
@@ -167,7 +165,7 @@ enum QueueRows {
             let figures = rows.compactMap { $0.queueRow.flatMap(figure) }
             return figures.isEmpty && !rows.isEmpty ? nil : figures.reduce(0, &+)
         }
-        let (ready, unacked) = (sum(\.queue.messagesReady), sum(\.queue.messagesUnacknowledged))
+        let (ready, unacked) = (sum { $0.queue.messagesReady }, sum { $0.queue.messagesUnacknowledged })
         return "ready \(Figures.count(ready))  unacked \(Figures.count(unacked))"
     }
 
