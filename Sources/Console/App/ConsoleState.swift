@@ -51,7 +51,7 @@ public struct ConsoleState: Sendable {
     /// The changes that were sent and not answered, the oldest first.
     var unknownResults: [UnknownResult] = []
     /// The action that ran last. The open dialog belongs to it.
-    @Indirect var lastAction: Action?
+    var lastAction: Action?
     /// The changes of this console that can be undone, the last one at the end.
     var undoable: [Undo] = []
     /// The other brokers that are open.

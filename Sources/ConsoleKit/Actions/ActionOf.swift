@@ -4,7 +4,7 @@ package import Terminal
 /// menu and the commands are derived from the actions.
 ///
 /// A panel declares its own actions in its folder. Two actions are equal if their names are.
-package struct ActionOf<State, Effect>: Sendable {
+package final class ActionOf<State, Effect>: Sendable {
     /// Its name in key files and commands.
     package let name: String
     /// Its keys unless the key file names others; the first one is shown.
@@ -28,7 +28,7 @@ package struct ActionOf<State, Effect>: Sendable {
     /// The panels whose objects its command takes by name: `:delete NAME`.
     package let naming: Naming
     /// The action that runs instead on the selected object, with its own conditions; nil if none does.
-    package let standIn: @Sendable (State) -> Self?
+    package let standIn: @Sendable (State) -> ActionOf?
     /// How it moves a selection; nil if it moves none.
     package let step: Step?
     /// Does it. The console has checked the conditions before.
@@ -37,7 +37,7 @@ package struct ActionOf<State, Effect>: Sendable {
     package init(
         name: String, defaultKeys: [Key], label: String, description: String, scope: Scope = .panelsThatNameIt,
         group: Group, isDangerous: Bool = false, needsSelection: Bool = false, needs: [PreconditionOf<State>] = [],
-        footerRank: Int? = nil, naming: Naming = .none, standIn: @escaping @Sendable (State) -> Self? = { _ in nil },
+        footerRank: Int? = nil, naming: Naming = .none, standIn: @escaping @Sendable (State) -> ActionOf? = { _ in nil },
         step: Step? = nil, run: @escaping @Sendable (inout State) -> [Effect]
     ) {
         (self.name, self.defaultKeys, self.label, self.description) = (name, defaultKeys, label, description)
@@ -87,7 +87,7 @@ package struct ActionOf<State, Effect>: Sendable {
 }
 
 extension ActionOf: Hashable {
-    package static func == (left: Self, right: Self) -> Bool { left.name == right.name }
+    package static func == (left: ActionOf, right: ActionOf) -> Bool { left.name == right.name }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(name) }
 }

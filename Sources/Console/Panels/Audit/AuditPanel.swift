@@ -14,15 +14,10 @@ struct AuditPanel: Panel {
     static let hides = HiddenObjects.otherVhosts
     static let actions = PanelActions(both: [.fix, .showDrill])
 
-    static let listing: Listing? = {
-        var listing = Listing(
-            "result", auditColumns, emptyHint: "The broker has no queue to audit.",
-            items: { $0.monitor[AuditResults.list].map(\.page) }, ref: { $0.ref }, unlisted: { _ in nil },
-            rows: { items, _ in items.map(auditRow) })
-        listing.plural = "results"
-        listing.firstOrder.key = 2
-        return listing
-    }()
+    static let listing: Listing? = Listing(
+        "result", auditColumns, plural: "results", firstOrder: ListOrder(key: 2), emptyHint: "The broker has no queue to audit.",
+        items: { $0.monitor[AuditResults.list].map(\.page) }, ref: { $0.ref }, unlisted: { _ in nil },
+        rows: { items, _ in items.map(auditRow) })
 
     static func write(_ state: ConsoleState, to document: inout SnapshotDocument) {
         document.add("audit", state.monitor[AuditResults.list].value?.report.json)

@@ -13,21 +13,17 @@ struct DefinitionsPanel: Panel {
     static let actions = PanelActions(
         both: [.importDefinitions], list: [.exportDefinitions, .compareWithFile, .compareWithBroker])
 
-    static let listing: Listing? = {
-        var listing = Listing(
-            "difference", differenceColumns, items: { $0[DefinitionsPanel.self].comparison.map(\.differences).page() },
-            ref: { $0.ref },
-            unlisted: { _ in nil },
-            rows: { differences, _ in
-                differences.map {
-                    Row(
-                        $0.ref, $0, words: $0.consequence + " " + $0.details,
-                        role: $0.role == .critical ? .warning : .dim)
-                }
-            })
-        listing.plural = "differences"
-        return listing
-    }()
+    static let listing: Listing? = Listing(
+        "difference", differenceColumns, plural: "differences", items: { $0[DefinitionsPanel.self].comparison.map(\.differences).page() },
+        ref: { $0.ref },
+        unlisted: { _ in nil },
+        rows: { differences, _ in
+            differences.map {
+                Row(
+                    $0.ref, $0, words: $0.consequence + " " + $0.details,
+                    role: $0.role == .critical ? .warning : .dim)
+            }
+        })
 
     /// The last comparison. The user imports what was compared, so it is never polled.
     var comparison = Sample<DefinitionsComparison>()

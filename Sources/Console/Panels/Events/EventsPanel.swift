@@ -27,22 +27,18 @@ struct EventsPanel: Panel {
     /// Of the problems that begin or end at once, only so many are listed one by one.
     private static let maxAtOnce = 20
 
-    static let listing: Listing? = {
-        var listing = Listing(
-            "event", eventColumns, items: { Sample(value: $0[Self.self].numbered).page() }, ref: \.ref,
-            objects: { _ in [] },
-            unlisted: { _ in nil },
-            rows: { entries, state in
-                let offset = state.settings.utcOffset
-                return entries.map { entry in
-                    Row(
-                        entry.ref, ListedEvent(event: entry.event, offset: offset),
-                        words: "\(entry.event.subject): \(entry.event.text)", role: entry.event.level.role)
-                }
-            })
-        listing.firstOrder.isDescending = true
-        return listing
-    }()
+    static let listing: Listing? = Listing(
+        "event", eventColumns, firstOrder: ListOrder(key: 0, isDescending: true), items: { Sample(value: $0[Self.self].numbered).page() }, ref: \.ref,
+        objects: { _ in [] },
+        unlisted: { _ in nil },
+        rows: { entries, state in
+            let offset = state.settings.utcOffset
+            return entries.map { entry in
+                Row(
+                    entry.ref, ListedEvent(event: entry.event, offset: offset),
+                    words: "\(entry.event.subject): \(entry.event.text)", role: entry.event.level.role)
+            }
+        })
 
     /// An event with a name that stays while others come and go.
     fileprivate struct Entry: Sendable, Encodable {

@@ -3,11 +3,11 @@ import Monitor
 import Terminal
 
 /// The objects that a panel lists: where they are, and how they become rows. It hides their type from the list view.
-struct Listing: Sendable {
+final class Listing: Sendable {
     /// What one of them is called: "queue".
     let noun: String
     /// What several of them are called, if that is not the name of the panel.
-    var plural: String?
+    let plural: String?
     /// The columns that are shown, from the left.
     let columns: [Column<ObjectRow>]
     /// Sorts and filters the objects.
@@ -15,7 +15,7 @@ struct Listing: Sendable {
     /// What the list can be sorted by.
     let sortKeys: [SortKey]
     /// The order that the list begins with.
-    var firstOrder = ListOrder(key: 0)
+    let firstOrder: ListOrder
     /// The action that creates an object, which an empty list suggests; nil for none.
     let creating: Action?
     /// How to create an object if no action does, for an empty list; nil for no hint.
@@ -47,13 +47,16 @@ struct Listing: Sendable {
     let export: (@Sendable ([ObjectRow]) -> TableExport)?
 
     /// Draws the rows in place of ``ObjectListView/drawTable(_:_:in:offset:selected:_:)``; nil for a plain table.
-    var drawTable: (@Sendable (ObjectList, ConsoleState, Rect, _ offset: Int, _ selected: Int?, inout Canvas) -> Void)?
+    let drawTable: DrawTable?
+    typealias DrawTable =
+        @Sendable (ObjectList, ConsoleState, Rect, _ offset: Int, _ selected: Int?, inout Canvas) -> Void
 
     /// Brings a row up to date just before it is drawn, if its cells depend on the time or on other rows.
     let refresh: @Sendable (inout ObjectRow, ConsoleState) -> Void
 
     init<Item: Sendable & Encodable, Shown: Sendable>(
-        _ noun: String, _ columns: [Column<Shown>], arranger: any ListArranger = LocalArranger(),
+        _ noun: String, _ columns: [Column<Shown>], plural: String? = nil, firstOrder: ListOrder = ListOrder(key: 0),
+        drawTable: DrawTable? = nil, arranger: any ListArranger = LocalArranger(),
         creating: Action? = nil, emptyHint: String? = nil,
         items: @escaping @Sendable (ConsoleState) -> Sample<Page<Item>>,
         ref: @escaping @Sendable (Item) -> ObjectRef,
@@ -67,7 +70,7 @@ struct Listing: Sendable {
         refresh: @escaping @Sendable (inout ObjectRow, ConsoleState) -> Void = { _, _ in },
         rows: @escaping @Sendable ([Item], ConsoleState) -> [Row<Shown>]
     ) {
-        self.noun = noun
+        (self.noun, self.plural, self.firstOrder, self.drawTable) = (noun, plural, firstOrder, drawTable)
         let columns = columns.map(\.erased)
         self.columns = columns.filter(\.isShown)
         self.arranger = arranger

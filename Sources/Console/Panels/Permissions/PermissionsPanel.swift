@@ -13,17 +13,12 @@ struct PermissionsPanel: Panel {
     static let actions = PanelActions(
         both: [.setPermission, .clearPermission, .setTopicPermission, .clearTopicPermission])
 
-    static let listing: Listing? = {
-        var listing = Listing(
-            "user", permissionColumns,
-            items: { $0.monitor[.users].page() }, ref: { .permission(user: $0.name, vhost: "") },
-            unlisted: { _ in nil },
-            export: export, words: words,
-            rows: { users, _ in users.map { Row(.permission(user: $0.name, vhost: ""), $0) } })
-        listing.plural = "users"
-        listing.drawTable = PermissionMatrixView.draw
-        return listing
-    }()
+    static let listing: Listing? = Listing(
+        "user", permissionColumns, plural: "users", drawTable: PermissionMatrixView.draw,
+        items: { $0.monitor[.users].page() }, ref: { .permission(user: $0.name, vhost: "") },
+        unlisted: { _ in nil },
+        export: export, words: words,
+        rows: { users, _ in users.map { Row(.permission(user: $0.name, vhost: ""), $0) } })
 
     /// The vhost of the selected cell; nil until the user chooses one.
     fileprivate var vhost: String?
