@@ -30,10 +30,10 @@ public struct Sample<Value: Sendable>: Sendable {
         return other
     }
 
-    /// The sample without the type of its answer.
-    var erased: Sample<any Sendable> {
-        get { map { $0 } }
-        set { self = newValue.map { $0 as? Value } }
+    /// The sample without its answer, but for whether there is one. Setting it can only drop the answer.
+    var outline: Sample<Void> {
+        get { map { _ in } }
+        set { self = newValue.map { value } }
     }
 
     /// The answer and its time, unless an earlier sample had it already.

@@ -7,7 +7,7 @@ public protocol QueueCounting: Sendable {
 
 /// The message counts of all queues at one moment, in no order.
 public struct QueueCounts: Hashable, Sendable {
-    /// The counts of one queue. It is a sixth of a ``QueueInfo`` in size. `nil` means "not provided".
+    /// The counts of one queue. It takes a sixth of the memory of a ``QueueInfo``. `nil` means "not provided".
     public struct Entry: Hashable, Sendable {
         /// The queue.
         public var id: QueueID

@@ -16,6 +16,8 @@ struct CountedList: Sendable {
     /// Nil before the first counts.
     private(set) var counted: CountedQueues?
     private var countedAt: Duration = .zero
+    /// The places of the entries that pass the last filter; nil after the entries have changed.
+    private var passing: [Int]?
     private var page = Page<QueueCounts.Entry>(whole: [])
     private var details: [QueueID: Details] = [:]
     /// The rows on the screen that are not on the page, such as the overview's busiest queues.
@@ -33,22 +35,38 @@ struct CountedList: Sendable {
     var isFromPrometheus: Bool { if case .prometheus? = counted?.counts.source { true } else { false } }
 
     /// Stores new counts. ``arrange(_:_:)`` must follow.
-    mutating func store(_ counts: CountedQueues, at now: Duration) { (counted, countedAt) = (counts, now) }
+    mutating func store(_ counts: CountedQueues, at now: Duration) {
+        (counted, countedAt, passing) = (counts, now, nil)
+    }
+
+    /// Returns the places of the entries that pass a filter, and adds up their messages.
+    private mutating func apply(_ filter: QueueFilter?, to entries: [QueueCounts.Entry]) -> [Int] {
+        if let passing, counted?.filter === filter?.text ?? "" { return passing }
+        var (places, budget) = (Array(entries.indices), Pattern.Budget())
+        counted?.filter = filter?.text ?? ""
+        counted?.filterError = nil
+        if let filter {
+            var queue = QueueInfo(vhost: "", name: "")
+            do {
+                places = try places.filter {
+                    queue.become(entries[$0])
+                    return try filter.passes(queue, &budget)
+                }
+            } catch {
+                // A filter with an error hides no queue.
+                counted?.filterError = "\(error)"
+            }
+        }
+        counted?.ready = places.reduce(0) { $0 + (entries[$1].ready ?? 0) }
+        counted?.unacknowledged = places.reduce(0) { $0 + (entries[$1].unacknowledged ?? 0) }
+        passing = places
+        return places
+    }
 
     /// Chooses the page. O(n) in the number of queues. Like RabbitMQ's, a page past the end is the first.
     mutating func arrange(_ request: QueuePageRequest, _ filter: QueueFilter?) {
         guard let entries = counted?.counts.entries else { return }
-        var (places, budget) = (Array(entries.indices), Pattern.Budget())
-        counted?.filter = filter?.text ?? ""
-        counted?.filterError = nil
-        do {
-            if let filter { places = try places.filter { try filter.passes(QueueInfo(entries[$0]), &budget) } }
-        } catch {
-            // A filter with an error hides no queue.
-            counted?.filterError = "\(error)"
-        }
-        counted?.ready = places.reduce(0) { $0 + (entries[$1].ready ?? 0) }
-        counted?.unacknowledged = places.reduce(0) { $0 + (entries[$1].unacknowledged ?? 0) }
+        var places = apply(filter, to: entries)
         let number = request.page - 1 <= (places.count - 1) / request.pageSize ? request.page : 1
         let wanted = Page<Int>.range(of: number, pageSize: request.pageSize, among: places.count)
         // The order of `QueueSortKey`, at a tenth of its cost: the entries are sorted by their ids.
@@ -141,7 +159,10 @@ struct CountedList: Sendable {
     mutating func store(_ rows: RowsRead, history: inout History, at now: Duration) -> [QueueInfo] {
         asked?.subtract(rows.unread)
         for id in rows.gone { details[id] = nil }
-        if !rows.gone.isEmpty { counted?.counts.entries.removeAll { rows.gone.contains($0.id) } }
+        if !rows.gone.isEmpty {
+            counted?.counts.entries.removeAll { rows.gone.contains($0.id) }
+            passing = nil
+        }
         let entries = Dictionary(page.items.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
         // While refreshing is paused no round begins, and the user may still move through all pages.
         // order-free: a filter.

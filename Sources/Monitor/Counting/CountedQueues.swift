@@ -42,7 +42,13 @@ extension QueueInfo {
     /// A queue of which only the counts are known.
     init(_ entry: QueueCounts.Entry) {
         self.init(vhost: entry.id.vhost, name: entry.id.name)
-        (self.type, self.node) = (entry.type, entry.node)
+        become(entry)
+    }
+
+    /// Turns such a queue into another one, without allocating.
+    mutating func become(_ entry: QueueCounts.Entry) {
+        (self.vhost, self.name) = (entry.id.vhost, entry.id.name)
+        (self.type, self.node, self.consumers) = (entry.type, entry.node, nil)
         setCounts(from: entry)
     }
 

@@ -2,7 +2,7 @@ import ManagementModel
 
 extension Resource {
     /// The injected faults.
-    public static let faults: Resource = Resource("faults", sample: \.faults.erased, isSupported: \.injectsFaults) {
+    public static let faults: Resource = Resource("faults", sample: \.faults.outline, isSupported: \.injectsFaults) {
         _ in
         Query { call throws(EndpointError) -> FaultState in
             guard let endpoint = call.endpoint as? any FaultInjecting else {
@@ -17,7 +17,7 @@ extension Resource {
     /// The timeline of the cluster with the confirms of the watched queues. Polled on every panel, so that a loss is
     /// noticed, and independent of the user's interval, because people watch the timeline live.
     public static let timeline: Resource = Resource(
-        "timeline", sample: \.timeline.erased, isSupported: \.recordsTimeline,
+        "timeline", sample: \.timeline.outline, isSupported: \.recordsTimeline,
         pace: { poller in
             Pace(
                 minInterval: poller.isEmbedded
@@ -36,7 +36,7 @@ extension Resource {
 
     /// The leaders of the watched queues and the state of their members.
     public static let leadership: Resource = Resource(
-        "leadership", sample: \.leadership.erased, demand: .whileVisible,
+        "leadership", sample: \.leadership.outline, demand: .whileVisible,
         isSupported: { $0.changesReplicas || !$0.recordsTimeline },
         pace: { poller in
             // A leader is no statistic: each answer has the current leader.

@@ -73,7 +73,7 @@ struct WatchList: Hashable, Sendable {
         var lost: [QueueInfo] = []
         for place in listed.indices where listed[place].exclusive != true {
             let (id, leader) = (listed[place].id, listed[place].leader ?? listed[place].node)
-            if down.isEmpty { leaders[id] = leader }
+            if down.isEmpty, leaders[id] != leader { leaders[id] = leader }
             if listed[place].isDown || !down.isEmpty && (leaders[id] ?? leader).map(down.contains) == true {
                 lost.append(listed[place])
             }

@@ -38,7 +38,7 @@ public struct PolledList<Value: Sendable>: Sendable {
         let key = ListKey { ($0 as? Value).map(rowCount) ?? 0 }
         self.key = key
         resource = Resource(
-            name, sample: \.[list: key], demand: isPolledWhileHidden ? .always : .whileVisible, isPerVhost: true,
+            name, sample: \.[list: key].outline, demand: isPolledWhileHidden ? .always : .whileVisible, isPerVhost: true,
             isCachedByBroker: isCachedByBroker, isSupported: isSupported,
             pace: { .list($0, minInterval: minInterval) },
             query: { poller in
@@ -73,7 +73,7 @@ extension MonitorState {
     /// The last answer for a list that a panel declares.
     public subscript<Value>(list: PolledList<Value>) -> Sample<Value> {
         get { self[list: list.key].map { $0 as? Value } }
-        set { self[list: list.key] = newValue.erased }
+        set { self[list: list.key] = newValue.map { $0 } }
     }
 
     fileprivate subscript(list key: ListKey) -> Sample<any Sendable> {

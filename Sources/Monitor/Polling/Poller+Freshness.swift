@@ -29,7 +29,7 @@ extension Poller {
     }
 
     /// Copies the age, the error and the interval of a resource into its sample.
-    func update(_ sample: inout Sample<any Sendable>, of resource: Resource, at now: Duration) {
+    func update(_ sample: inout Sample<Void>, of resource: Resource, at now: Duration) {
         sample.sampledAt = self[resource].sampledAt
         sample.isStale = isStale(resource, at: now)
         sample.error = self[resource].error

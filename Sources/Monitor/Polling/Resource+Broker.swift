@@ -7,7 +7,7 @@ extension Resource {
     }
 
     /// Totals and rates of the broker.
-    public static let overview: Resource = Resource("overview", sample: \.overview.erased) { poller in
+    public static let overview: Resource = Resource("overview", sample: \.overview.outline) { poller in
         let recounts = poller.care.recounts
         return Query { call throws(EndpointError) in
             let overview = try await call.endpoint.overview()
@@ -21,7 +21,7 @@ extension Resource {
     }
 
     /// The nodes of the cluster, by name.
-    public static let nodes: Resource = Resource("nodes", sample: \.nodes.erased) { _ in
+    public static let nodes: Resource = Resource("nodes", sample: \.nodes.outline) { _ in
         Query { call throws(EndpointError) in
             try await call.endpoint.nodes()
         } keep: { core, nodes, now in
@@ -31,7 +31,7 @@ extension Resource {
 
     /// One page of the queues, or the counts of all queues, from which the monitor makes the page.
     public static let queues: Resource = Resource(
-        "queues", sample: \.queues.erased, isPerVhost: true,
+        "queues", sample: \.queues.outline, isPerVhost: true,
         pace: { poller in
             var pace = Pace.list(poller)
             pace.backOff = poller.countsInterval
@@ -50,7 +50,7 @@ extension Resource {
         })
 
     /// The selected queue with its consumers.
-    static let queue: Resource = Resource("queue", sample: \.queue.erased, demand: .whileSelected) { poller in
+    static let queue: Resource = Resource("queue", sample: \.queue.outline, demand: .whileSelected) { poller in
         guard let id = poller.selected else { return nil }
         let recounts = poller.care.recounts
         return Query(id) { call throws(EndpointError) -> QueueInfo in
@@ -73,7 +73,7 @@ extension Resource {
     /// The samples that the broker keeps of an object. Requested only by ``Poller/askOnce(_:_:at:)``.
     static let keptSamples: Resource = Resource("kept samples") { _ in nil }
 
-    static let vhosts: Resource = Resource("vhosts", sample: \.vhosts.erased) { _ in
+    static let vhosts: Resource = Resource("vhosts", sample: \.vhosts.outline) { _ in
         Query { call throws(EndpointError) in
             try await call.endpoint.vhosts().sorted { $0.name < $1.name }
         } keep: { core, vhosts, _ in
@@ -83,7 +83,7 @@ extension Resource {
 
     /// The details of the open object.
     static let detail: Resource = Resource(
-        "detail", sample: \.detail.erased, demand: .whileSelected,
+        "detail", sample: \.detail.outline, demand: .whileSelected,
         pace: { $0.opened?.needsList == true ? .list($0) : .statistics($0) },
         query: { poller in
             guard let target = poller.opened else { return nil }

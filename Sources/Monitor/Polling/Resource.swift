@@ -14,7 +14,7 @@ public final class Resource: Hashable, Sendable, CustomStringConvertible {
         case whileSelected
     }
 
-    typealias SamplePath = WritableKeyPath<MonitorState, Sample<any Sendable>>
+    typealias SamplePath = WritableKeyPath<MonitorState, Sample<Void>>
 
     /// The name, for people and for the order of the panels' lists.
     public let description: String
