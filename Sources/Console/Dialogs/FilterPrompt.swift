@@ -25,7 +25,7 @@ struct FilterPrompt: Dialog {
             var next = self
             next.field.handle(key)
             state.dialog = next
-            state.updateRows()
+            state.updateList(of: state.panel)
         }
         return []
     }

@@ -16,20 +16,21 @@ package struct Filter<Item>: Sendable {
     /// As typed.
     package let text: String
     let terms: [FilterTerm]
-    /// The values that a text or an expression is compared with.
-    private let searched: [Column<Item>.Value]
     /// The values of the fields, followed by those of the columns.
     private let compared: [Column<Item>.Value]
+    /// All terms as one function. Walking through generic arrays for each of 100,000 items took longer than the tests.
+    private let test: Test
+    private typealias Test = @Sendable (Item, inout Pattern.Budget) throws -> Bool
 
     /// The filter that lets everything pass.
-    package init() { (text, terms, searched, compared) = ("", [], [], []) }
+    package init() { (text, terms, compared, test) = ("", [], [], { @Sendable _, _ in true }) }
 
     /// Parses a filter for a list with these columns, shown or not. Without `searchesColumns`, a text is looked for
     /// only in the ``Column/searched`` ones.
     /// - Throws: If the text is no filter for these columns. The error tells what is wrong and where.
     package init(_ text: String, columns: [Column<Item>], searchesColumns: Bool) throws(FilterError) {
         self.text = text
-        let columns = columns.filter { $0.value != nil }
+        let columns = text.isEmpty ? [] : columns.filter { $0.value != nil }
         let fields = columns.filter { $0.field != nil }
         let parser = FilterParser(
             fields: fields.map { FilterParser.Field(names: $0.field.map { [$0.name] } ?? [], kind: $0.kind) },
@@ -38,9 +39,11 @@ package struct Filter<Item>: Sendable {
                     names: [$0.title, $0.wholeTitle].flatMap(FilterParser.names(ofColumn:)), kind: $0.kind)
             })
         terms = try parser.terms(of: text)
-        compared = (fields + columns).compactMap(\.value)
-        searched = columns.filter { $0.isSearched || searchesColumns && $0.isShown && $0.kind == .text }
+        let compared = (fields + columns).compactMap(\.value)
+        let searched = columns.filter { $0.isSearched || searchesColumns && $0.isShown && $0.kind == .text }
             .compactMap(\.value)
+        self.compared = compared
+        test = Self.join(terms.map { Self.test($0, compared: compared, searched: searched) }[...], decidedBy: false)
     }
 
     /// Whether everything passes.
@@ -54,9 +57,7 @@ package struct Filter<Item>: Sendable {
 
     /// Whether an item passes. The items of one list share a budget.
     /// - Throws: If an expression reaches the limit of matching.
-    package func passes(_ item: Item, budget: inout Pattern.Budget) throws -> Bool {
-        try terms.allSatisfy { try holds($0, for: item, &budget) }
-    }
+    package func passes(_ item: Item, budget: inout Pattern.Budget) throws -> Bool { try test(item, &budget) }
 
     /// The items that pass.
     /// - Throws: If an expression reaches the limit of matching.
@@ -70,18 +71,30 @@ package struct Filter<Item>: Sendable {
         terms.allSatisfy { if case .field(let place, _, _) = $0.test { compared[place](item) != nil } else { true } }
     }
 
-    private func holds(_ term: FilterTerm, for item: Item, _ budget: inout Pattern.Budget) throws -> Bool {
-        func anyText(_ test: (String) throws -> Bool) rethrows -> Bool {
-            try searched.contains { if case .text(let text)? = $0(item) { try test(text) } else { false } }
+    private static func test(_ term: FilterTerm, compared: [Column<Item>.Value], searched: [Column<Item>.Value]) -> Test {
+        let isInverse = term.isInverse
+        func anyText(_ holds: @escaping @Sendable (String, inout Pattern.Budget) throws -> Bool) -> Test {
+            let tests = searched.map { value -> Test in
+                { if case .text(let text)? = value($0) { try holds(text, &$1) } else { false } }
+            }
+            let isFound = join(tests[...], decidedBy: true)
+            return { try isFound($0, &$1) != isInverse }
         }
         switch term.test {
-        case .contains(let needle):
-            return anyText { $0.contains(ignoringCase: needle) } != term.isInverse
-        case .matches(let pattern):
-            return try anyText { try pattern.matches($0, budget: &budget) } != term.isInverse
+        case .contains(let needle): return anyText { text, _ in text.contains(ignoringCase: needle) }
+        case .matches(let pattern): return anyText { try pattern.matches($0, budget: &$1) }
         case .field(let place, let comparison, let wanted):
-            return compared[place](item).map { comparison.holds($0, wanted) != term.isInverse } ?? false
+            let value = compared[place]
+            return { item, _ in value(item).map { comparison.holds($0, wanted) != isInverse } ?? false }
         }
+    }
+
+    /// "Or" if one true test decides, "and" if one false test does. Halving keeps the calls shallow.
+    private static func join(_ tests: ArraySlice<Test>, decidedBy result: Bool) -> Test {
+        guard tests.count > 1 else { return tests.first ?? { @Sendable _, _ in !result } }
+        let first = join(tests.prefix(tests.count / 2), decidedBy: result)
+        let second = join(tests.dropFirst(tests.count / 2), decidedBy: result)
+        return { try first($0, &$1) == result ? result : second($0, &$1) }
     }
 
     /// The lines of the help about filters for these columns: the forms, then every field with its meaning.
@@ -101,19 +114,18 @@ package struct Filter<Item>: Sendable {
 
 extension String {
     fileprivate func contains(ignoringCase needle: String) -> Bool {
-        // Nearly all names are ASCII, and comparing letters takes a tenth of a second for 100,000 of them.
-        guard utf8.allSatisfy({ $0 < 128 }), needle.utf8.allSatisfy({ $0 < 128 }) else {
-            return lowercased().contains(needle.lowercased())
-        }
         func lower(_ byte: UInt8) -> UInt8 { (65...90).contains(byte) ? byte + 32 : byte }
         var (text, needle) = (self, needle)
-        return text.withUTF8 { text in
-            needle.withUTF8 { needle in
-                (0..<Swift.max(0, text.count - needle.count + 1)).contains { start in
+        // Nearly all names are ASCII, and comparing letters takes a tenth of a second for 100,000 of them.
+        let byBytes = text.withUTF8 { text in
+            needle.withUTF8 { needle -> Bool? in
+                guard text.reduce(0, |) | needle.reduce(0, |) < 128 else { return nil }
+                return (0..<Swift.max(0, text.count - needle.count + 1)).contains { start in
                     needle.indices.allSatisfy { lower(text[start + $0]) == lower(needle[$0]) }
                 }
             }
         }
+        return byBytes ?? lowercased().contains(needle.lowercased())
     }
 }
 

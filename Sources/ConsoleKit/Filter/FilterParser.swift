@@ -15,7 +15,7 @@ struct FilterParser {
 
     /// The names of a column in a filter: "NO ACK" is `no-ack`, and "PUB/s" is `pub/s` or `pub`.
     static func names(ofColumn title: String) -> [String] {
-        let name = title.lowercased().replacing(" ", with: "-")
+        let name = String(title.lowercased().map { $0 == " " ? "-" : $0 })
         return name.hasSuffix("/s") ? [name, String(name.dropLast(2))] : [name]
     }
 
