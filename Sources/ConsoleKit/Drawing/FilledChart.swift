@@ -31,15 +31,16 @@ package struct FilledChart {
     /// Fills an area with the last values that fit.
     package func draw(in area: Rect, on background: ThemeRole? = nil, _ canvas: inout Canvas) {
         guard area.rows > 0, area.columns > 0 else { return }
-        let heights: [Int?] = values.suffix(area.columns).map { height(of: $0, steps: area.rows * 8) }
-        let left = area.endColumn - heights.count
-        for level in 0..<area.rows {
-            var line = ""
-            for height in heights { line.unicodeScalars.append(Self.levels[min(max((height ?? 0) - level * 8, 0), 8)]) }
-            canvas.put(line, role, column: left, row: area.endRow - 1 - level, on: background)
-        }
-        for (place, height) in heights.enumerated() where height == 0 {
-            canvas.put("▁", .border, column: left + place, row: area.endRow - 1, on: background)
+        let (filled, base) = (canvas.style(role, on: background), canvas.style(.border, on: background))
+        canvas.draw { frame in
+            for (place, value) in values.reversed().prefix(area.columns).enumerated() {
+                let (column, height) = (area.endColumn - 1 - place, height(of: value, steps: area.rows * 8))
+                for level in 0..<area.rows {
+                    let sign = Self.levels[min(max((height ?? 0) - level * 8, 0), 8)]
+                    frame.put(sign: sign, column: column, row: area.endRow - 1 - level, style: filled)
+                }
+                if height == 0 { frame.put(sign: "▁", column: column, row: area.endRow - 1, style: base) }
+            }
         }
     }
 

@@ -120,7 +120,7 @@ public struct NodeEvidence: Hashable, Sendable, Codable {
     }
 
     /// Whether a node is silent or cut off, and the others have not given up on it yet. That takes them a minute.
-    var hasHangingLists: Bool {
+    public var hasHangingLists: Bool {
         nodes.values.contains { node in
             [.silent, .cutOff].contains(node.state)
                 && (reports(about: node.name).allSatisfy { $0.reach != .gone }

@@ -66,6 +66,13 @@ public struct Frame: Hashable, Sendable {
         return min(pen, end) - start
     }
 
+    /// Writes one cell of a chart. A sign that does not take exactly one column becomes a blank.
+    public mutating func put(sign: Unicode.Scalar, column: Int, row: Int, style: Style) {
+        guard contains(column, row) else { return }
+        let (visible, width) = Sanitizer.visible(sign)
+        set(Cell(glyph: width == 1 ? Glyph(visible) : .space, width: 1, style: style), column, row)
+    }
+
     /// Fills an area with blanks of a style.
     public mutating func fill(_ area: Rect, style: Style) {
         fill(area, with: " ", style: style)

@@ -7,15 +7,10 @@ enum Sanitizer {
     /// What is shown for one scalar, and the columns it takes: 0 for a combining mark.
     static func visible(_ scalar: Unicode.Scalar) -> (scalar: Unicode.Scalar, width: Int) {
         let value = scalar.value
-        if value >= 0x20, value < 0x7F { return (scalar, 1) }
+        if isPlain(scalar) { return (scalar, 1) }
         if value < 0x20 { return (Unicode.Scalar(0x2400 + value) ?? replacement, 1) }
         if value == 0x7F { return ("␡", 1) }
         if value < 0xA0 || value == 0xAD { return (replacement, 1) }
-        // Latin letters, dashes and dots, boxes, blocks and braille: no table look-up needed.
-        switch value {
-        case ..<0x300, 0x2010...0x2027, 0x2500...0x259F, 0x2800...0x28FF: return (scalar, 1)
-        default: break
-        }
         let properties = scalar.properties
         if properties.isDefaultIgnorableCodePoint { return (replacement, 1) }
         switch properties.generalCategory {
@@ -23,6 +18,14 @@ enum Sanitizer {
             return (replacement, 1)
         default:
             return (scalar, WidthTable.width(of: scalar))
+        }
+    }
+
+    /// Latin letters, dashes and dots, boxes, blocks and braille: they take one column, and need no table look-up.
+    @inline(__always) static func isPlain(_ scalar: Unicode.Scalar) -> Bool {
+        switch scalar.value {
+        case 0x20..<0x7F, 0xA0..<0xAD, 0xAE..<0x300, 0x2010...0x2027, 0x2500...0x259F, 0x2800...0x28FF: true
+        default: false
         }
     }
 

@@ -2,6 +2,7 @@
 public enum TextWidth {
     /// The columns a text takes once sanitised.
     public static func of(_ text: some StringProtocol) -> Int {
+        if let columns = ofPlain(String(text)) { return columns }
         var columns = 0
         for (_, width) in GlyphSequence(text) { columns += width }
         return columns
@@ -12,6 +13,7 @@ public enum TextWidth {
     ///
     /// The result is sanitised.
     public static func cutMiddle(_ text: some StringProtocol, _ width: Int) -> String {
+        if let columns = ofPlain(String(text)), columns <= width { return String(text) }
         let glyphs = Array(GlyphSequence(text))
         let total = glyphs.reduce(0) { $0 + $1.width }
         if total <= width { return string(glyphs[...]) }
@@ -24,6 +26,7 @@ public enum TextWidth {
 
     /// The text in at most `width` columns; a longer text ends with "…". The result is sanitised.
     public static func cutEnd(_ text: some StringProtocol, _ width: Int) -> String {
+        if let columns = ofPlain(String(text)), columns <= width { return String(text) }
         let glyphs = Array(GlyphSequence(text))
         if glyphs.reduce(0, { $0 + $1.width }) <= width { return string(glyphs[...]) }
         guard width > 0 else { return "" }
@@ -66,6 +69,16 @@ public enum TextWidth {
         }
         if !line.isEmpty { lines.append(line) }
         return Array(lines.prefix(limit))
+    }
+
+    /// The columns of a text that is shown as it is, one scalar in each; nil for any other text.
+    private static func ofPlain(_ text: String) -> Int? {
+        var columns = 0
+        for scalar in text.unicodeScalars {
+            guard Sanitizer.isPlain(scalar) else { return nil }
+            columns += 1
+        }
+        return columns
     }
 
     private typealias Glyphs = ArraySlice<(glyph: Glyph, width: Int)>

@@ -176,7 +176,7 @@ extension ConsoleState {
 
     /// Why the lists are old while a node is silent; nil at any other time.
     var heldListsNote: String? {
-        guard monitor.cluster.hasHangingLists else { return nil }
+        guard monitor.evidence.hasHangingLists else { return nil }
         let age = monitor.queues.age(at: viewedAt).map { ", so the figures are \(Figures.wholeAge($0)) old" } ?? ""
         let depths = monitor.depthsReadAt.map {
             " Depths come from Prometheus, \(Figures.wholeAge(max(.zero, viewedAt - $0))) old."
