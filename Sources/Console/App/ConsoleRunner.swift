@@ -84,6 +84,8 @@ struct Session {
     /// Number of changes that were sent and have not ended.
     var pendingChanges = 0
     var hasQuit = false
+    /// The preferences as they were last saved; nil while they have not changed since.
+    var savedPreferences: Preferences?
 
     private var desk: Desk { Desk(screen: screen, mailbox: mailbox) }
 
@@ -99,13 +101,17 @@ struct Session {
         if case .contextOpened(_, .success(let other)) = event { reached = other }
         let preferences = state.preferences
         let effects = state.update(event, at: client.now)
-        state.savePreferences(since: preferences, to: PreferencesFile(beside: actionLog))
+        if state.preferences != preferences { savedPreferences = savedPreferences ?? preferences }
         for effect in effects { run(effect, &state) }
         save(&state)
     }
 
-    /// Writes the new events, and the recording.
+    /// Writes the new events, the recording and the preferences.
     mutating func save(_ state: inout ConsoleState, isLast: Bool = false) {
+        // Saving these waits for the disk, so it is done once the keys rest.
+        if isLast || state.now - state.inputAt >= ConsoleState.restTime, let old = savedPreferences.take() {
+            state.savePreferences(since: old, to: PreferencesFile(beside: actionLog))
+        }
         do {
             try recorder.save(&state, isLast: isLast)
         } catch {
