@@ -3,6 +3,7 @@ package import AMQPClient
 package import DrillModel
 package import ManagementModel
 internal import NIOCore
+internal import NIOPosix
 internal import Synchronization
 
 /// Returns the AMQP addresses that reach the console's broker, each with this vhost or else with its own.
@@ -108,6 +109,8 @@ private final class ProbeRun: Sendable {
     /// After the loss of a node, some channels of RabbitMQ 3.10 refuse every message for good; a new one accepts them.
     private static let maxRefusals = 5
 
+    /// All connections share it, so that a beat wakes one thread.
+    private let loop = MultiThreadedEventLoopGroup.singleton.next()
     private let ledger: Mutex<ProbeLedger>
     private let queues: [String]
     private let now: @Sendable () -> Double
@@ -124,7 +127,7 @@ private final class ProbeRun: Sendable {
         repeat {
             let failure: ClientError?
             do {
-                let connection = try await ClientConnection.open(address)
+                let connection = try await ClientConnection.open(address, on: loop)
                 ledger.withLock { $0.note(trouble: nil, of: node) }
                 failure = await withTaskCancellationHandler {
                     await work(on: connection, as: node)
