@@ -54,7 +54,7 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
                 configuration.cluster = membership(try directory.raiseIncarnation(above: seconds))
             }
             let files = FileStorage(
-                directory, sync: data.sync, roomBytes: configuration.segmentBytes + (1 << 20)
+                directory, sync: data.sync, roomBytes: FileStorage.room(for: configuration.segmentBytes)
             ) { [eventLoop] in eventLoop.execute($0) }
             configuration.storage = files
             // A cluster node's incarnation is stored beside its journal. A single node uses the wall clock. If that was

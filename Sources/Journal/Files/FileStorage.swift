@@ -40,7 +40,7 @@ public final class FileStorage: Storage, @unchecked Sendable {
     /// Keeps the journal in a directory. `post` runs its closure on the owner's loop. `roomBytes` are prepared ahead
     /// for the next segment.
     public init(
-        _ directory: DataDirectory, sync: Sync, roomBytes: Int = Journal.segmentBytes + (1 << 20),
+        _ directory: DataDirectory, sync: Sync, roomBytes: Int = room(for: Journal.segmentBytes),
         post: @escaping @Sendable (@escaping @Sendable () -> Void) -> Void
     ) {
         self.directory = directory
@@ -178,6 +178,9 @@ public final class FileStorage: Storage, @unchecked Sendable {
 
     // MARK: Room
 
+    /// The bytes to prepare for a segment. Its last batch ends behind its limit.
+    public static func room(for segmentBytes: Int) -> Int { segmentBytes + segmentBytes / 32 }
+
     private var preparedName: String { directory.path + "/prepared" }
 
     /// Room is prepared only while the disk has so many times as much free: the other nodes of a cluster prepare theirs at
@@ -196,7 +199,7 @@ public final class FileStorage: Storage, @unchecked Sendable {
             let zeros = [UInt8](repeating: 0, count: min(roomBytes, 1 << 20))
             var isWhole = true
             for place in stride(from: 0, to: roomBytes, by: zeros.count) where isWhole {
-                let written: Void? = zeros.withUnsafeBytes {
+                let written: Void? = zeros.prefix(roomBytes - place).withUnsafeBytes {
                     try? SystemCall.write($0, to: file, at: place, draft)
                 }
                 isWhole = written != nil
