@@ -108,8 +108,8 @@ struct BrokerOptions: ParsableArguments {
         }
     }
 
-    /// No option: only the demo sets it.
-    var quorumLogBytes: Int?
+    /// No option: only the demo sets it. With few messages, frequent snapshots and packing cost little and save much memory.
+    var holdsFewMessages = false
 
     var nodeCount: Int { nodes ?? 1 }
 
@@ -118,7 +118,7 @@ struct BrokerOptions: ParsableArguments {
         var management = ManagementSettings(hostNames: httpHosts)
         var node = NodeConfiguration(
             users: users, memoryLimit: memoryLimitMiB << 20, seed: .random(in: .min ... .max))
-        if let quorumLogBytes { node.quorumLogBytes = quorumLogBytes }
+        if holdsFewMessages { (node.quorumLogBytes, node.maxIdleBytes) = (1 << 20, min(4 << 20, node.memoryLimit / 16)) }
         node.memoryElsewhere = { [bodies = management.bodies] in bodies.bytes }
         if let log {
             node.report = { log.note($0, of: $1) }

@@ -29,7 +29,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         settings.isEmbedded = true
         var broker = broker
         broker.nodes = broker.nodes ?? 3
-        broker.quorumLogBytes = Self.quorumLogBytes
+        broker.holdsFewMessages = true
         broker.faults = broker.nodeCount > 1
         let log = EventLog.ofConsole()
         defer { log?.finish() }
@@ -63,8 +63,6 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         try end.get()
     }
 
-    /// The shop's quorum queues hold few messages, so frequent snapshots cost little and save most of the demo's memory.
-    private static let quorumLogBytes = 1 << 20
     /// How long the demo watches its traffic without a terminal.
     private static let watching = Duration.seconds(6)
     /// How long the first message may take on a busy machine.

@@ -34,6 +34,9 @@ public struct NodeConfiguration {
     public var segmentBytes = Journal.segmentBytes
     /// A quorum queue writes a snapshot when its log has more bytes than this, and than twice the queue's contents.
     public var quorumLogBytes = 8 << 20
+    /// Bytes of memory that may lie unused between messages before these are packed together; nil for a sixteenth of the
+    /// memory limit. Packing visits every message, so a small value suits only a node with few of them.
+    public var maxIdleBytes: Int?
     /// Approximate bytes of one slice of a quorum queue's snapshot. One slice is written per tick; until the last one
     /// the queue applies no commands.
     public var snapshotSliceBytes = 1 << 19

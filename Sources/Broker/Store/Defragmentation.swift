@@ -20,7 +20,8 @@ final class Defragmentation {
         let live = store.memory.liveBytes
         let idle = store.memory.occupiedBytes - live
         immovable = min(immovable, idle)
-        guard idle - immovable > max(live, store.node.configuration.memoryLimit / Limits.idlePart) else { return }
+        let allowed = store.node.configuration.maxIdleBytes ?? store.node.configuration.memoryLimit / Limits.idlePart
+        guard idle - immovable > max(live, allowed) else { return }
         isRunning = true
         hasRelocated = false
         let replyQueues: [Queue?] = store.node.waitingReplies.queues
