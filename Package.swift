@@ -43,7 +43,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
         // AMQP and HTTP over TLS, which brokers in production ask for. Behind a proxy, `Transport` checks the broker's
         // name through details of this package and the next, so a new minor version needs a run of the tests.
-
         .package(url: "https://github.com/apple/swift-nio-ssl", .upToNextMinor(from: "2.37.0")),
         // The management client's connections: pool, proxies, gzip, time limits.
         .package(url: "https://github.com/swift-server/async-http-client", .upToNextMinor(from: "1.37.0")),

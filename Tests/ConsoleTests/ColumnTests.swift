@@ -6,7 +6,7 @@ import Testing
 
 extension ObjectList {
     /// The texts of one column, from the first row down.
-    func cells(_ place: Int) -> [String] { rows.compactMap { panel.listing?.columns[place].cell($0, .max).text } }
+    func cells(_ place: Int) -> [String] { rows.compactMap { panel.listing?.columns[place].text($0, .max) } }
 }
 
 private func lines(_ items: some Sequence<Int>, _ columns: [Column<Int>], in area: Rect) throws -> [String] {

@@ -8,7 +8,6 @@
 /// first, and those with 0 never. A column without a width is not shown; a filter can still compare its values.
 package struct Column<Item>: Sendable {
     package typealias Value = @Sendable (Item) -> FilterValue?
-    package typealias Cell = (text: String, role: ThemeRole)
 
     package private(set) var title: String
     /// What the column means, for the help.
@@ -17,8 +16,10 @@ package struct Column<Item>: Sendable {
     package let kind: FilterKind
     /// The value to sort by, compare and export; it is nil if the broker does not provide it. A picture has none.
     let value: Value?
-    /// Makes the cell for a width. The table asks only for the rows on the screen.
-    package private(set) var cell: @Sendable (Item, _ width: Int) -> Cell
+    /// Makes the text of a cell for a width.
+    package private(set) var text: @Sendable (Item, _ width: Int) -> String
+    /// Chooses the colour of a cell. The table asks only for the rows on the screen.
+    private(set) var role: Read<ThemeRole> = { _ in .text }
     /// How the help lists the column among the fields of the filter. A filter can name any column by its title.
     package private(set) var field: (name: String, meaning: String)?
     private(set) var isSearched = false
@@ -73,16 +74,14 @@ struct ColumnLayout {
 extension Column {
     package typealias Read<Part> = @Sendable (Item) -> Part
 
-    private init<Part>(
+    private init(
         _ title: String, _ width: Int, _ priority: Int, _ meaning: String, _ kind: FilterKind,
-        _ read: @escaping Read<Part?>, _ value: @escaping @Sendable (Part) -> FilterValue,
-        _ text: @escaping @Sendable (Part) -> String
+        _ value: @escaping Value, _ text: @escaping Read<String?>
     ) {
         self.init(
             title: title, meaning: meaning,
             layout: ColumnLayout(width: width, priority: priority, alignsRight: kind == .number || kind == .bytes),
-            kind: kind, value: { read($0).map(value) },
-            cell: { item, _ in (read(item).map(text) ?? Figures.notProvided, .text) })
+            kind: kind, value: value, text: { item, _ in text(item) ?? Figures.notProvided })
     }
 
     /// The column of the name, which takes the remaining width.
@@ -94,33 +93,33 @@ extension Column {
     package static func text(
         _ title: String, _ width: Int, _ priority: Int, _ meaning: String, _ read: @escaping Read<String?>
     ) -> Self {
-        Self(title, width, priority, meaning, .text, read, FilterValue.text) { $0 }
+        Self(title, width, priority, meaning, .text, { read($0).map(FilterValue.text) }, read)
     }
 
     package static func count(
         _ title: String, _ width: Int, _ priority: Int, _ meaning: String, _ read: @escaping Read<Int?>
     ) -> Self {
-        Self(title, width, priority, meaning, .number, read, { .number(Double($0)) }) { Figures.count($0) }
+        Self(title, width, priority, meaning, .number, { read($0).map { .number(Double($0)) } }) { read($0).map { Figures.count($0) } }
     }
 
     /// A column of fractions. They are written as a rate per second, unless ``written(_:)`` says otherwise.
     package static func number(
         _ title: String, _ width: Int, _ priority: Int, _ meaning: String, _ read: @escaping Read<Double?>
     ) -> Self {
-        Self(title, width, priority, meaning, .number, read, FilterValue.number) { Figures.rate($0) }
+        Self(title, width, priority, meaning, .number, { read($0).map(FilterValue.number) }) { read($0).map { Figures.rate($0) } }
     }
 
     package static func bytes(
         _ title: String, _ width: Int, _ priority: Int, _ meaning: String, _ read: @escaping Read<Int?>
     ) -> Self {
-        Self(title, width, priority, meaning, .bytes, read, { .number(Double($0)) }) { Figures.bytes($0) }
+        Self(title, width, priority, meaning, .bytes, { read($0).map { .number(Double($0)) } }) { read($0).map { Figures.bytes($0) } }
     }
 
     /// A column without values, so that it neither sorts nor filters. ``drawn(_:)`` or ``written(_:)`` gives its cells.
     package static func picture(_ title: String, _ width: Int, _ priority: Int, _ meaning: String) -> Self {
         Self(
             title: title, meaning: meaning, layout: ColumnLayout(width: width, priority: priority), kind: .text,
-            value: nil, cell: { _, _ in ("", .text) })
+            value: nil, text: { _, _ in "" })
     }
 
     /// A column of meters: the share of a limit, 0 to 1.
@@ -145,7 +144,7 @@ extension Column {
     }
 
     package static func field(_ name: String, _ meaning: String, flag read: @escaping Read<Bool?>) -> Self {
-        Self(name, 0, 0, meaning, .flag, read, FilterValue.flag) { $0 ? "yes" : "no" }.field(name)
+        Self(name, 0, 0, meaning, .flag, { read($0).map(FilterValue.flag) }) { read($0).map { $0 ? "yes" : "no" } }.field(name)
     }
 
     /// A text that a filter searches, and that neither table nor help shows.
@@ -184,7 +183,7 @@ extension Column {
 
     /// A text for the cell that depends on the column's width.
     package func drawn(_ text: @escaping @Sendable (Item, _ width: Int) -> String?) -> Self {
-        with { $0.cell = { [cell] in (text($0, $1) ?? Figures.notProvided, cell($0, $1).role) } }
+        with { $0.text = { text($0, $1) ?? Figures.notProvided } }
     }
 
     /// Sparklines in place of the cells, which share a scale. `values` gives so many values, the oldest first.
@@ -194,20 +193,15 @@ extension Column {
 
     /// Words that replace the letters of the cells if the table has room for those of all rows.
     package func spelled(_ words: @escaping Read<[String?]>) -> Self {
-        drawn { [cell] item, width in
+        drawn { [text] item, width in
             let spelled = width == .max ? words(item).compactMap { $0 } : []
-            return spelled.isEmpty ? cell(item, width).text : spelled.joined(separator: ", ")
+            return spelled.isEmpty ? text(item, width) : spelled.joined(separator: ", ")
         }.with { $0.layout.isSpelled = true }
     }
 
     /// The role of the cell; nil keeps the role that the cell has.
     package func styled(_ role: @escaping Read<ThemeRole?>) -> Self {
-        with {
-            $0.cell = { [cell] item, width in
-                let plain = cell(item, width)
-                return (plain.text, role(item) ?? plain.role)
-            }
-        }
+        with { $0.role = { [plain = self.role] in role($0) ?? plain($0) } }
     }
 
     package func styled(_ role: ThemeRole, if condition: @escaping Read<Bool> = { _ in true }) -> Self {
@@ -225,34 +219,16 @@ extension Column {
                 let plain = value?(item)
                 return if case .text(let text)? = plain { .text(prefix(item) + text) } else { plain }
             },
-            cell: { [cell] item, width in
-                let plain = cell(item, width)
-                return (prefix(item) + plain.text, plain.role)
-            }, field: field, isSearched: isSearched, series: series)
+            text: { [text] in prefix($0) + text($0, $1) }, role: role, field: field, isSearched: isSearched,
+            series: series)
     }
 
-    /// The same column for a type that contains an item. `lend` passes the item to a function, which saves copying it.
-    package func reading<Outer>(_ lend: @escaping @Sendable (Outer, (Item) -> Void) -> Void) -> Column<Outer> {
+    /// The same column for a type that contains an item.
+    package func reading<Outer>(_ item: @escaping @Sendable (Outer) -> Item) -> Column<Outer> {
         Column<Outer>(
             title: title, meaning: meaning, layout: layout, kind: kind,
-            value: value.map { value in
-                { @Sendable outer in
-                    var result: FilterValue?
-                    lend(outer) { result = value($0) }
-                    return result
-                }
-            },
-            cell: { [cell] outer, width in
-                var result: Cell = ("", .text)
-                lend(outer) { result = cell($0, width) }
-                return result
-            }, field: field, isSearched: isSearched,
-            series: series.map { series in
-                { @Sendable outer, count in
-                    var result: [Double?] = []
-                    lend(outer) { result = series($0, count) }
-                    return result
-                }
-            })
+            value: value.map { value in { @Sendable in value(item($0)) } },
+            text: { [text] in text(item($0), $1) }, role: { [role] in role(item($0)) }, field: field,
+            isSearched: isSearched, series: series.map { series in { @Sendable in series(item($0), $1) } })
     }
 }

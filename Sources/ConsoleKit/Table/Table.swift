@@ -29,10 +29,12 @@ package struct Table<Item> {
     package static func longestCells(of items: [Item], in columns: [Column<Item>]) -> [Int] {
         columns.map { column in
             guard column.holdsText else { return 0 }
-            return items.reduce(0) { longest, item in
-                let text = column.cell(item, .max).text
-                return text.utf8.count > longest ? max(longest, TextWidth.of(text)) : longest
+            var longest = 0
+            for item in items {
+                let text = column.text(item, .max)
+                if text.utf8.count > longest { longest = max(longest, TextWidth.of(text)) }
             }
+            return longest
         }
     }
 
@@ -59,20 +61,22 @@ package struct Table<Item> {
             widget.sort = TableWidget.Sort(column: place, isDescending: sort.isDescending)
         }
         let places = widget.layout(width: area.columns, scrolledBy: firstColumn).places
-        let widths = Dictionary(uniqueKeysWithValues: places.map { ($0.index, $0.width) })
+        // What does not depend on the row is worked out once for each column.
+        var entries: [Int: (Int) -> TableWidget.Entry] = [:]
+        for place in places {
+            let (column, width) = (columns[order[place.index]], place.width)
+            let hasRoomForWords = column.layout.isSpelled && longest(order[place.index]).map { $0 <= width } == true
+            entries[place.index] = { [holdsText = column.holdsText] row in
+                let item = shown[row]
+                let (text, role) = (column.text(item, hasRoomForWords ? .max : width), isOld ? .stale : column.role(item))
+                return TableWidget.Entry(
+                    holdsText ? shorten(text, width) : text, style: role == .text ? nil : theme.style(role))
+            }
+        }
         canvas.draw { frame in
             widget.draw(
                 into: &frame, area: area, count: shown.count, offset: 0, selected: selected, scrolledBy: firstColumn,
-                isMarked: { isMarked(shown[$0]) }
-            ) { row, place in
-                let (column, width) = (columns[order[place]], widths[place] ?? 0)
-                let hasRoomForWords = column.layout.isSpelled && longest(order[place]).map { $0 <= width } == true
-                let cell = column.cell(shown[row], hasRoomForWords ? .max : width)
-                let role = isOld ? .stale : cell.role
-                return TableWidget.Entry(
-                    column.holdsText ? shorten(cell.text, width) : cell.text,
-                    style: role == .text ? nil : theme.style(role))
-            }
+                isMarked: { isMarked(shown[$0]) }, entry: { entries[$1]?($0) ?? TableWidget.Entry("") })
         }
         for place in places {
             let cells = Rect(column: area.column + place.column, row: area.row, columns: place.width, rows: area.rows)
@@ -95,7 +99,7 @@ package struct Table<Item> {
         let selected = canvas.style(.selection).attributes.contains(.reverse) ? nil : selected
         for (row, values) in all.enumerated() {
             canvas.putSparkline(
-                values, isOld ? .stale : column.cell(items[row], area.columns).role, top: top, column: area.column,
+                values, isOld ? .stale : column.role(items[row]), top: top, column: area.column,
                 row: area.row + 1 + row, width: area.columns, on: row == selected ? .selection : nil)
         }
     }

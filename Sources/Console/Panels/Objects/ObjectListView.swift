@@ -14,7 +14,7 @@ enum ObjectListView {
             list.rows.isEmpty || state.isSnapshot ? nil : list.cursor, &canvas)
         if list.rows.isEmpty { drawEmpty(listing, state, in: TitledBox.inside(layout.box).below(1), &canvas) }
         guard let area = layout.preview, let row = list.selectedRow else { return }
-        let name = listing.columns.first(where: \.isName)?.cell(row, .max).text ?? row.ref.name
+        let name = listing.columns.first(where: \.isName)?.text(row, .max) ?? row.ref.name
         let preview = area.rows > Preview.sentenceRows ? state.panel.type.preview(row.ref, state) : Preview()
         preview.draw(row.ref, name, words: problem(listing, state) ?? listing.words(state), state, in: area, &canvas)
     }

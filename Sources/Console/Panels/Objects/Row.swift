@@ -33,7 +33,10 @@ extension Row {
 extension Column where Item: Sendable {
     /// The column for the ``Row/erased`` rows of its items. The name of a problem has the colour of that problem.
     var erased: Column<ObjectRow> {
-        let column = reading { (row: ObjectRow, read) in if let item = row.item as? Item { read(item) } }
+        let column = reading { (row: ObjectRow) in
+            guard let item = row.item as? Item else { preconditionFailure("a listing makes both rows and columns") }
+            return item
+        }
         return isName
             ? column.prefixed { $0.showsVhost && !$0.ref.id.vhost.isEmpty ? $0.ref.id.vhost + " " : "" }
                 .styled { $0.isProblem ? $0.role : nil } : column

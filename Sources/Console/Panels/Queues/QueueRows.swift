@@ -15,7 +15,7 @@ private struct QueueColumn {
         _ plain: Column<QueueInfo>, by sortField: QueueSortField? = nil,
         _ adding: (Column<QueueRow>) -> Column<QueueRow> = { $0 }
     ) {
-        (self.plain, self.sortField, shown) = (plain, sortField, adding(plain.reading { row, read in read(row.queue) }))
+        (self.plain, self.sortField, shown) = (plain, sortField, adding(plain.reading { $0.queue }))
     }
 }
 
