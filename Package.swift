@@ -176,7 +176,7 @@ let package = Package(
             name: "Audit", dependencies: ["ManagementModel", "Pattern", "DrillModel", "Policy"], swiftSettings: small
         ),
         .target(
-            name: "Monitor", dependencies: ["ManagementModel", "Pattern", "DrillModel", "Pagination"],
+            name: "Monitor", dependencies: ["ManagementModel", "Pattern", "DrillModel"],
             swiftSettings: settings),
         // The parts of a console. Without ManagementModel and Monitor, it can know no panel and no queue.
         .target(name: "ConsoleKit", dependencies: ["Pattern", "Terminal"], swiftSettings: settings),

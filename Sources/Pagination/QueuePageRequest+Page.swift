@@ -36,7 +36,7 @@ extension QueuePageRequest {
 
 extension [Int] {
     /// Puts into a range the elements that a whole sort would put there, in their order (quickselect).
-    @inlinable package mutating func sort(only wanted: Range<Int>, by isBefore: (Int, Int) -> Bool) {
+    fileprivate mutating func sort(only wanted: Range<Int>, by isBefore: (Int, Int) -> Bool) {
         guard !wanted.isEmpty else { return }
         var part = indices
         // Limited, because a split makes no progress among equal elements.

@@ -1,5 +1,4 @@
 import ManagementModel
-import Pagination
 import Pattern
 
 /// The list of queues of a broker that has many: sorts and filters the counts of all queues, makes a page of them,
@@ -67,31 +66,34 @@ struct CountedList: Sendable {
     mutating func arrange(_ request: QueuePageRequest, _ filter: QueueFilter?) {
         guard let entries = counted?.counts.entries else { return }
         var places = apply(filter, to: entries)
-        let number = request.page - 1 <= (places.count - 1) / request.pageSize ? request.page : 1
-        let wanted = Page<Int>.range(of: number, pageSize: request.pageSize, among: places.count)
+        let count = places.count
+        let number = request.page - 1 <= (count - 1) / request.pageSize ? request.page : 1
+        let wanted = Page<Int>.range(of: number, pageSize: request.pageSize, among: count)
         // The order of `QueueSortKey`, at a tenth of its cost: the entries are sorted by their ids.
-        func sort(by values: [(some Comparable)?]) {
+        func sort(by value: (QueueCounts.Entry) -> (some Comparable)?) {
             let isDescending = request.descending
-            places.sort(only: wanted) { QueueSortKey.isBefore(values[$0], values[$1], isDescending) ?? ($0 < $1) }
+            places = places.least(wanted.upperBound, key: { value(entries[$0]) }) {
+                QueueSortKey.isBefore($0, $1, isDescending) == true
+            }
         }
         switch request.sort {
-        case .messages: sort(by: entries.map(\.messages))
-        case .messagesReady: sort(by: entries.map(\.ready))
-        case .messagesUnacknowledged: sort(by: entries.map(\.unacknowledged))
-        case .consumers: sort(by: entries.map(\.consumers))
-        case .type: sort(by: entries.map(\.type))
-        case .node: sort(by: entries.map(\.node))
-        case .vhost: sort(by: entries.map(\.id.vhost))
+        case .messages: sort { $0.messages }
+        case .messagesReady: sort { $0.ready }
+        case .messagesUnacknowledged: sort { $0.unacknowledged }
+        case .consumers: sort { $0.consumers }
+        case .type: sort { $0.type }
+        case .node: sort { $0.node }
+        case .vhost: sort { $0.id.vhost }
         default:
             guard entries.first?.id.vhost !== entries.last?.id.vhost else {
                 if request.descending { places.reverse() }
                 break
             }
-            sort(by: entries.map(\.id.name))
+            sort { $0.id.name }
         }
         page = Page(
             items: places[wanted].map { entries[$0] }, page: number, pageSize: request.pageSize,
-            filteredCount: places.count, totalCount: entries.count)
+            filteredCount: count, totalCount: entries.count)
     }
 
     /// The page with the newest figures of each row, and how it was made.
@@ -174,6 +176,27 @@ struct CountedList: Sendable {
         let queues = history.record(joined, at: now)
         for queue in queues { details[queue.id] = Details(queue: queue, readAt: now) }
         return queues
+    }
+}
+
+extension [Int] {
+    /// The first elements of a stable sort by their keys. It reads each key once, and keeps only a few times `count` keys.
+    fileprivate func least<Key>(_ count: Int, key: (Int) -> Key, by isBefore: (Key, Key) -> Bool) -> [Int] {
+        var best: [(key: Key, element: Int)] = []
+        var limit: Key?
+        func cut() {
+            best.sort { isBefore($0.key, $1.key) }
+            best.removeLast(Swift.max(0, best.count - count))
+            limit = best.last?.key
+        }
+        for element in self {
+            let key = key(element)
+            if let limit, !isBefore(key, limit) { continue }
+            best.append((key, element))
+            if best.count >= 3 * count { cut() }
+        }
+        cut()
+        return best.map(\.element)
     }
 }
 
