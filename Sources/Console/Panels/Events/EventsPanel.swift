@@ -28,7 +28,8 @@ struct EventsPanel: Panel {
     private static let maxAtOnce = 20
 
     static let listing: Listing? = Listing(
-        "event", eventColumns, firstOrder: ListOrder(key: 0, isDescending: true), items: { Sample(value: $0[Self.self].numbered).page() }, ref: \.ref,
+        "event", eventColumns, firstOrder: ListOrder(key: 0, isDescending: true),
+        items: { Sample(value: $0[Self.self].numbered).page() }, ref: \.ref,
         objects: { _ in [] },
         unlisted: { _ in nil },
         rows: { entries, state in
@@ -170,6 +171,9 @@ struct EventsPanel: Panel {
         var news = present.filter { problems[$0.key] == nil }.map(\.event)
         let known = problems
         problems = Dictionary(present.map { ($0.key, (known[$0.key]?.event ?? $0.event, nil)) }) { $1 }
+        lazy var checked = Set(
+            (monitor.queues.value?.items ?? []).map(\.id).filter { !monitor.hasOnlyCounts(of: $0) }
+                + (monitor.counted?.offPage ?? []).map(\.id))
         for (key, problem) in known where problems[key] == nil {
             let goneAt = problem.goneAt ?? monitor.time
             // The lists of exchanges and channels are not polled under every panel.
@@ -178,6 +182,12 @@ struct EventsPanel: Panel {
                 || key.object?.panel == .channels && monitor.recent(monitor.channels) == nil
             guard problem.event.kind != .problem || !isUnseen && monitor.time - goneAt >= Self.maxGap else {
                 problems[key] = (problem.event, isUnseen ? nil : goneAt)
+                continue
+            }
+            // A queue that has left the page may still have its problem.
+            if let object = key.object, object.panel == .queues, !monitor.hasCheckedAllQueues,
+                !checked.contains(object.id)
+            {
                 continue
             }
             var end = problem.event
