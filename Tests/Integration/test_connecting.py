@@ -127,6 +127,8 @@ def test_beyond_loopback_https_is_tried(new_warren, binary, tmp_path):
             binary, "audit", f"{host}:{port}", "--cacertfile", files.path("authority.pem"), "--fail-on", "never")
     errors = fails(69, binary, f"{NON_LOOPBACK}:{port}", "--insecure")
     assert "not trusted" in errors and "--cacertfile" in errors and "http://" not in errors
+    errors = fails(69, binary, "snapshot", f"https://localhost:{port}")
+    assert "not trusted" in errors and "cacertfile" in errors and "run there" not in errors
 
 
 def test_plain_http_beyond_loopback_needs_insecure(broker, binary):

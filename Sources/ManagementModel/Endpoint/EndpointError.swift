@@ -69,6 +69,8 @@ extension EndpointError: CustomStringConvertible {
             switch self {
             case .unreachable(let address, let reason, atProxy: true):
                 "\(address) cannot be reached: \(reason)"
+            case .unreachable(let address, let reason, atProxy: false) where reason.contains("certificate"):
+                "\(address) cannot be reached (\(reason)); check the host name, cacertfile, certfile and keyfile"
             case .unreachable(let address, let reason, atProxy: false):
                 "\(address) cannot be reached (\(reason)); check that the broker and its management API run there"
             case .noManagement(let address, let reason):
