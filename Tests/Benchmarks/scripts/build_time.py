@@ -2,7 +2,7 @@
 
     python3 Tests/Benchmarks/scripts/build_time.py [CHECKOUT]
 
-Builds what `./run` builds. For a cold build, name a new clone.
+Builds with `./run`, or with `swift build` in a version that lacks it. For a cold build, name a new clone.
 """
 import collections, os, pathlib, resource, subprocess, sys, time
 
@@ -25,8 +25,8 @@ def compilers(root):
 def main():
     root = pathlib.Path(sys.argv[1] if sys.argv[1:] else ".").resolve()
     began, seen = time.monotonic(), {}
-    build = subprocess.Popen(
-        ["swift", "build", "-c", "release", "--product", "warren", "-debug-info-format", "none"], cwd=root, stdout=sys.stderr)
+    plain = ["swift", "build", "-c", "release", "--product", "warren", "-debug-info-format", "none"]
+    build = subprocess.Popen(["./run", "--version"] if (root / "run").exists() else plain, cwd=root, stdout=sys.stderr)
     while build.poll() is None:
         seen.update({pid: (module, seconds) for pid, module, seconds in compilers(root)})
         time.sleep(0.2)
