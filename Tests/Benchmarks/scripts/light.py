@@ -129,6 +129,17 @@ def demo(stack, options):
         row(f"{title}: published", "/s", old[3], new[3])
 
 
+def until_sorted(terminal, key):
+    """Milliseconds until the mark of the order has turned. It comes with the rows; an earlier frame may only change an age."""
+    began, seen = time.perf_counter(), b""
+    os.write(terminal.fd, key)
+    while not re.search("▲|▼".encode(), seen):
+        if not select.select([terminal.fd], [], [], 5)[0] or time.perf_counter() - began > 5:
+            sys.exit("the order has not changed within 5 s")
+        seen += os.read(terminal.fd, 1 << 16)
+    return (time.perf_counter() - began) * 1000
+
+
 def keys(stack, options):
     broker = serve(stack, options.warren, "--ephemeral", "--metrics-port", "0")
     fill(broker, 100_000, durable=False)
@@ -143,11 +154,13 @@ def keys(stack, options):
             for title, pressed in groups.items():
                 took = []
                 for number in range(204):
-                    took.append((terminal.key(pressed[number % len(pressed)]) or [5000])[0])
+                    key = pressed[number % len(pressed)]
+                    took.append(until_sorted(terminal, key) if key == b"I" else (terminal.key(key) or [5000])[0])
                     terminal.drain(0.1)
-                times[title].append(quantile(took, 0.99))
+                times[title].append(took)
     for title, pair in times.items():
-        row(f"100,000 queues, {title}: p99", "ms", *pair)
+        for name, share in [("median", 0.5), ("p99", 0.99)]:
+            row(f"100,000 queues, {title}: {name}", "ms", *(quantile(took, share) for took in pair))
 
 
 def engine(stack, options):
@@ -155,15 +168,16 @@ def engine(stack, options):
     single, clusters = ([serve(stack, build, *more) for build in options.builds] for more in ([], ["--nodes", "3"]))
 
     def perf(uri, *more):
-        words = ["perf", "--format", "json", "--uri", uri, "--duration", "3", "--rounds", "1", "--confirms", "1000", *more]
+        words = ["perf", "--format", "json", "--uri", uri, "--duration", "1", "--rounds", "1", "--confirms", "1000", *more]
         return json.loads(output(options.warren, *words))[0]["rate"]
 
     for title, brokers, load in [
         ("`warren perf`, transient", single, perf), ("`warren perf`, persistent", single, lambda uri: perf(uri, "--persistent")),
         ("`warren perf`, quorum", clusters, lambda uri: perf(uri, "--persistent", "--queue-type", "quorum")),
-        ("Go client, persistent", single, lambda uri: go.measure(uri, None, 3, [])["rate"]),
+        ("Go client, persistent", single, lambda uri: go.measure(uri, None, 1, [])["rate"]),
     ]:
-        rounds = [[load(f"amqp://guest:guest@127.0.0.1:{broker['amqp']}") for broker in brokers] for _ in range(5)]
+        # Many short turns, because the speed of a shared machine drifts.
+        rounds = [[load(f"amqp://guest:guest@127.0.0.1:{broker['amqp']}") for broker in brokers] for _ in range(15)]
         row(title, "/s", *map(statistics.median, zip(*rounds)))
 
 
