@@ -72,8 +72,8 @@ enum Main {
     /// for every thread, with the freed memory in it: with 10,000 queues 78 MiB instead of 56.
     private static func keepMemorySmall() {
         warren_limit_arenas(2)
-        warren_trim_above(128 << 10)
-        // A page of 500 queues is copied at each answer. Mapping fresh memory for every copy took a tenth of the CPU.
+        // Frames and replies are below these sizes. Asking the system anew for their memory took a tenth of the CPU.
+        warren_trim_above(640 << 10)
         warren_map_above(640 << 10)
     }
 
