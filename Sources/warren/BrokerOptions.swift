@@ -118,7 +118,9 @@ struct BrokerOptions: ParsableArguments {
         var management = ManagementSettings(hostNames: httpHosts)
         var node = NodeConfiguration(
             users: users, memoryLimit: memoryLimitMiB << 20, seed: .random(in: .min ... .max))
-        if holdsFewMessages { (node.quorumLogBytes, node.maxIdleBytes) = (1 << 20, min(4 << 20, node.memoryLimit / 16)) }
+        if holdsFewMessages {
+            (node.quorumLogBytes, node.maxIdleBytes) = (1 << 20, min(4 << 20, node.memoryLimit / 16))
+        }
         node.memoryElsewhere = { [bodies = management.bodies] in bodies.bytes }
         if let log {
             node.report = { log.note($0, of: $1) }

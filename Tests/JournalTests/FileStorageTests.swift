@@ -168,6 +168,15 @@ struct FileStorageTests {
         #expect(areThere() == [false, false, false, true])
     }
 
+    @Test("a segment of 4 MiB gets 128 KiB of room beyond its limit")
+    func sizeOfRoom() throws {
+        let folder = FileManager.default.temporaryDirectory.path + "/warren-room-\(UUID().uuidString)"
+        defer { try? FileManager.default.removeItem(atPath: folder) }
+        let room = FileStorage.room(for: 4 << 20)
+        FileStorage(try DataDirectory(path: folder), sync: .os, roomBytes: room) { _ in }.close()
+        #expect(FileManager.default.contents(atPath: folder + "/prepared")?.count == 4 << 20 + 128 << 10)
+    }
+
     @Test("room for the next segment is prepared only where the disk has plenty")
     func room() throws {
         // In memory, if the system has such a place: the room would be large.

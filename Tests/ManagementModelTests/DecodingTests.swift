@@ -23,6 +23,18 @@ import Testing
         #expect(overview.listeners.count == 3)
     }
 
+    @Test("a change of a queue does not reach its copies, and equal fields make equal queues")
+    func queueIsValue() throws {
+        let text = #"{"vhost": "/", "name": "q", "messages": 1, "message_stats": {"publish": 2}}"#
+        let queue = try decode(QueueInfo.self, text)
+        var copy = queue
+        copy.messages = 3
+        copy.messageStats?.publish?.value = 4
+        #expect(queue.messages == 1 && queue.messageStats?.publish?.value == 2)
+        #expect(copy.messages == 3 && copy.messageStats?.publish?.value == 4)
+        #expect(Set([queue, copy, try decode(QueueInfo.self, text)]).count == 2)
+    }
+
     @Test("RabbitMQ's node list gives memory, disk, descriptors and alarms")
     func nodes() throws {
         let node = try #require(try decode([NodeInfo].self, CapturedReplies.nodes).first)

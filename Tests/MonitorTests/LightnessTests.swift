@@ -59,6 +59,28 @@ import Testing
         #expect(decisions == [.skip, .hold(until: .milliseconds(2_260)), .skip, .publish])
     }
 
+    @Test("the same filter is applied again to new counts, and after a queue has gone")
+    func filterFollowsCounts() {
+        let ids = ["a", "b", "c"].map { QueueID(vhost: "/", name: $0) }
+        let filter = QueueFilter("ready>0", canJudge: { _ in true }, passes: { queue, _ in queue.messagesReady != 0 })
+        var (list, history) = (CountedList(), History())
+        func count(_ ready: [Int]) {
+            let entries = zip(ids, ready).map { QueueCounts.Entry($0, ready: $1) }
+            list.store(CountedQueues(QueueCounts(entries: entries, source: .prometheus(nodes: []))), at: .zero)
+        }
+        func names(_ filter: QueueFilter?, descending: Bool = false) -> String? {
+            let request = QueuePageRequest(sort: .messagesReady, descending: descending)
+            list.arrange(request, filter)
+            return list.listed(request)?.page.items.map(\.name).joined()
+        }
+        count([1, 2, 0])
+        #expect([names(filter), names(filter, descending: true)] == ["ab", "ba"])
+        count([0, 2, 1])
+        #expect(names(filter) == "cb")
+        _ = list.store(RowsRead(gone: [ids[1]]), history: &history, at: .zero)
+        #expect([names(filter), names(nil)] == ["c", "ac"])
+    }
+
     @Test("an answer waits a quarter of a second at most for a slow one")
     func slowAnswer() {
         var rig = Rig()

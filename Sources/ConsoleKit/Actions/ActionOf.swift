@@ -37,7 +37,8 @@ package final class ActionOf<State, Effect>: Sendable {
     package init(
         name: String, defaultKeys: [Key], label: String, description: String, scope: Scope = .panelsThatNameIt,
         group: Group, isDangerous: Bool = false, needsSelection: Bool = false, needs: [PreconditionOf<State>] = [],
-        footerRank: Int? = nil, naming: Naming = .none, standIn: @escaping @Sendable (State) -> ActionOf? = { _ in nil },
+        footerRank: Int? = nil, naming: Naming = .none,
+        standIn: @escaping @Sendable (State) -> ActionOf? = { _ in nil },
         step: Step? = nil, run: @escaping @Sendable (inout State) -> [Effect]
     ) {
         (self.name, self.defaultKeys, self.label, self.description) = (name, defaultKeys, label, description)

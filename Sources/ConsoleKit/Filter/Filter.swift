@@ -71,7 +71,8 @@ package struct Filter<Item>: Sendable {
         terms.allSatisfy { if case .field(let place, _, _) = $0.test { compared[place](item) != nil } else { true } }
     }
 
-    private static func test(_ term: FilterTerm, compared: [Column<Item>.Value], searched: [Column<Item>.Value]) -> Test {
+    private static func test(_ term: FilterTerm, compared: [Column<Item>.Value], searched: [Column<Item>.Value]) -> Test
+    {
         let isInverse = term.isInverse
         func anyText(_ holds: @escaping @Sendable (String, inout Pattern.Budget) throws -> Bool) -> Test {
             let tests = searched.map { value -> Test in

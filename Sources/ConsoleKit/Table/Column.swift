@@ -99,20 +99,26 @@ extension Column {
     package static func count(
         _ title: String, _ width: Int, _ priority: Int, _ meaning: String, _ read: @escaping Read<Int?>
     ) -> Self {
-        Self(title, width, priority, meaning, .number, { read($0).map { .number(Double($0)) } }) { read($0).map { Figures.count($0) } }
+        Self(title, width, priority, meaning, .number, { read($0).map { .number(Double($0)) } }) {
+            read($0).map { Figures.count($0) }
+        }
     }
 
     /// A column of fractions. They are written as a rate per second, unless ``written(_:)`` says otherwise.
     package static func number(
         _ title: String, _ width: Int, _ priority: Int, _ meaning: String, _ read: @escaping Read<Double?>
     ) -> Self {
-        Self(title, width, priority, meaning, .number, { read($0).map(FilterValue.number) }) { read($0).map { Figures.rate($0) } }
+        Self(title, width, priority, meaning, .number, { read($0).map(FilterValue.number) }) {
+            read($0).map { Figures.rate($0) }
+        }
     }
 
     package static func bytes(
         _ title: String, _ width: Int, _ priority: Int, _ meaning: String, _ read: @escaping Read<Int?>
     ) -> Self {
-        Self(title, width, priority, meaning, .bytes, { read($0).map { .number(Double($0)) } }) { read($0).map { Figures.bytes($0) } }
+        Self(title, width, priority, meaning, .bytes, { read($0).map { .number(Double($0)) } }) {
+            read($0).map { Figures.bytes($0) }
+        }
     }
 
     /// A column without values, so that it neither sorts nor filters. ``drawn(_:)`` or ``written(_:)`` gives its cells.
@@ -144,7 +150,8 @@ extension Column {
     }
 
     package static func field(_ name: String, _ meaning: String, flag read: @escaping Read<Bool?>) -> Self {
-        Self(name, 0, 0, meaning, .flag, { read($0).map(FilterValue.flag) }) { read($0).map { $0 ? "yes" : "no" } }.field(name)
+        Self(name, 0, 0, meaning, .flag, { read($0).map(FilterValue.flag) }) { read($0).map { $0 ? "yes" : "no" } }
+            .field(name)
     }
 
     /// A text that a filter searches, and that neither table nor help shows.

@@ -68,7 +68,9 @@ package struct Table<Item> {
             let hasRoomForWords = column.layout.isSpelled && longest(order[place.index]).map { $0 <= width } == true
             entries[place.index] = { [holdsText = column.holdsText] row in
                 let item = shown[row]
-                let (text, role) = (column.text(item, hasRoomForWords ? .max : width), isOld ? .stale : column.role(item))
+                let (text, role) = (
+                    column.text(item, hasRoomForWords ? .max : width), isOld ? .stale : column.role(item)
+                )
                 return TableWidget.Entry(
                     holdsText ? shorten(text, width) : text, style: role == .text ? nil : theme.style(role))
             }

@@ -6,7 +6,9 @@ extension QueueInfo {
     /// The id of the MQTT client whose subscriptions it holds; nil for any other queue.
     public var mqttClient: String? {
         let prefix = "mqtt-subscription-"
-        guard self.name.hasPrefix(prefix), self.name.hasSuffix("qos0") || self.name.hasSuffix("qos1") else { return nil }
+        guard self.name.hasPrefix(prefix), self.name.hasSuffix("qos0") || self.name.hasSuffix("qos1") else {
+            return nil
+        }
         return String(self.name.dropFirst(prefix.count).dropLast("qos0".count))
     }
 }

@@ -169,7 +169,8 @@ struct WatchList: Hashable, Sendable {
 extension QueueInfo {
     /// Whether several nodes hold the queue's contents.
     public var isReplicated: Bool {
-        self.type == "quorum" || self.type == "stream" || self.mirrors?.isEmpty == false || (self.members?.count ?? 0) > 1
+        self.type == "quorum" || self.type == "stream" || self.mirrors?.isEmpty == false
+            || (self.members?.count ?? 0) > 1
     }
 
     fileprivate var traffic: Double { self.messageStats?.publish?.rate ?? 0 }

@@ -38,7 +38,8 @@ public struct PolledList<Value: Sendable>: Sendable {
         let key = ListKey { ($0 as? Value).map(rowCount) ?? 0 }
         self.key = key
         resource = Resource(
-            name, sample: \.[list: key].outline, demand: isPolledWhileHidden ? .always : .whileVisible, isPerVhost: true,
+            name, sample: \.[list: key].outline, demand: isPolledWhileHidden ? .always : .whileVisible,
+            isPerVhost: true,
             isCachedByBroker: isCachedByBroker, isSupported: isSupported,
             pace: { .list($0, minInterval: minInterval) },
             query: { poller in

@@ -15,7 +15,8 @@ struct AuditPanel: Panel {
     static let actions = PanelActions(both: [.fix, .showDrill])
 
     static let listing: Listing? = Listing(
-        "result", auditColumns, plural: "results", firstOrder: ListOrder(key: 2), emptyHint: "The broker has no queue to audit.",
+        "result", auditColumns, plural: "results", firstOrder: ListOrder(key: 2),
+        emptyHint: "The broker has no queue to audit.",
         items: { $0.monitor[AuditResults.list].map(\.page) }, ref: { $0.ref }, unlisted: { _ in nil },
         rows: { items, _ in items.map(auditRow) })
 

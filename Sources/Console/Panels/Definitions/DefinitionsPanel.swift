@@ -14,7 +14,8 @@ struct DefinitionsPanel: Panel {
         both: [.importDefinitions], list: [.exportDefinitions, .compareWithFile, .compareWithBroker])
 
     static let listing: Listing? = Listing(
-        "difference", differenceColumns, plural: "differences", items: { $0[DefinitionsPanel.self].comparison.map(\.differences).page() },
+        "difference", differenceColumns, plural: "differences",
+        items: { $0[DefinitionsPanel.self].comparison.map(\.differences).page() },
         ref: { $0.ref },
         unlisted: { _ in nil },
         rows: { differences, _ in

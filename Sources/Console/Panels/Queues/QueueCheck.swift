@@ -50,5 +50,7 @@ struct QueueCheck: Sendable {
 
 extension QueueInfo {
     /// Why the broker would refuse to delete it; nil if it would not.
-    var protection: String? { self.isProtected == true ? "the queue is protected: a plugin of the broker owns it" : nil }
+    var protection: String? {
+        self.isProtected == true ? "the queue is protected: a plugin of the broker owns it" : nil
+    }
 }

@@ -48,7 +48,9 @@ enum QueueRows {
         .init(
             .count(
                 "UNACK", unackedWidth, 0,
-                "unacknowledged deliveries / prefetch limit of all consumers; ! if they are stuck") { $0.messagesUnacknowledged }.field("unacked", "deliveries not acknowledged").dimmedIfZero, by: .messagesUnacknowledged
+                "unacknowledged deliveries / prefetch limit of all consumers; ! if they are stuck"
+            ) { $0.messagesUnacknowledged }.field("unacked", "deliveries not acknowledged").dimmedIfZero,
+            by: .messagesUnacknowledged
         ) {
             $0.written { fitted($0.unackedText + ($0.isStalled ? "!" : "")) }.styled(.warning, if: \.isStalled)
         },
@@ -62,8 +64,10 @@ enum QueueRows {
             .number("ACK/s", 6, 5, "acknowledgements per second") { $0.rate(\.ack) }.field("ack").from(90).dimmedIfZero,
             by: .ackRate),
         .init(
-            .count("CONS", 5, 1, "consumers attached; ! if messages are ready and there is no consumer") { $0.consumers }
-                .field("consumers", "consumers attached").dimmedIfZero, by: .consumers
+            .count("CONS", 5, 1, "consumers attached; ! if messages are ready and there is no consumer") {
+                $0.consumers
+            }
+            .field("consumers", "consumers attached").dimmedIfZero, by: .consumers
         ) {
             $0.written { Figures.count($0.queue.consumers) + ($0.lacksConsumer ? "!" : "") }
                 .styled(.warning, if: \.lacksConsumer)
@@ -90,10 +94,12 @@ enum QueueRows {
         .init(.field("delayed", "messages that wait for a delayed retry", count: { $0.messagesDelayed })),
         .init(.field("returned", "ready messages that were delivered before", count: { $0.messagesReturned })),
         .init(
-            .field("dead-letters", "dead letters that their target has not confirmed", count: { $0.messagesDeadLettered })),
+            .field(
+                "dead-letters", "dead letters that their target has not confirmed", count: { $0.messagesDeadLettered })),
         .init(.field("members-down", "members of a quorum queue or stream that are down", count: \.membersDown)),
         .init(
-            .bytes("BYTES", 6, 10, "size of the message bodies") { $0.messageBytes }.field("bytes").from(wide).dimmedIfZero),
+            .bytes("BYTES", 6, 10, "size of the message bodies") { $0.messageBytes }.field("bytes").from(wide)
+                .dimmedIfZero),
         .init(
             .bytes("MEM", 6, 9, "memory of the queue's process") { $0.memory }.field("memory").from(wide)
                 .styled(.dim) { $0.memory == nil }, by: .memory),
