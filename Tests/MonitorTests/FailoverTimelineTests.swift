@@ -325,3 +325,14 @@ func linkWords(text: String, words: String) {
     let loss = Loss(cause: .init(at: 10, kind: .cut, node: "a", text: text))
     #expect(loss.verb(.running) == words)
 }
+
+@Test("the words of an event say what has happened to a link, and who leads the metadata")
+func wordsOfEvents() {
+    let events = [
+        Fixture.event(0, .cut, "a", by: true, "the link to b"),
+        Fixture.event(0, .healed, "a", by: true, "the link to b"),
+        Fixture.event(0, .leaderLost, "a", by: false, "of the metadata"),
+    ]
+    #expect(
+        events.map(\.words) == ["the link to b is cut", "the link to b works again", "no longer leads the metadata"])
+}

@@ -16,8 +16,13 @@ extension ClusterTimeline.Event {
         case .nodeServing: base = "serves again"
         case .minority: base = "cannot reach a majority, closes client connections"
         case .drained: base = "goes into maintenance"
-        case .cut: base = text.contains("link") ? "" : "cut off"
-        case .healed: base = text.contains("link") ? "" : "its links work again"
+        case .cut where text.contains("link"): return text.hasSuffix(": slow") ? text : text + " is cut"
+        case .cut: base = "cut off"
+        case .healed where text.contains("link"): return text + " works again"
+        case .healed: base = "its links work again"
+        case .leaderLost where text == "of the metadata": return "no longer leads the metadata"
+        case .leaderElected where text == "of the metadata":
+            return "leads the metadata" + (term.map { ", term \($0)" } ?? "")
         case .leaderLost: base = "leader lost"
         case .leaderElected: base = "\(node) elected" + (term.map { ", term \($0)" } ?? "")
         case .promoted: base = "mirror \(node) promoted"
