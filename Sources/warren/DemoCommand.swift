@@ -52,7 +52,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         var embedded = ConsoleBroker(
             endpoints: [endpoint], settings: settings, interval: display.interval ?? .seconds(1),
             mover: try running.mover(), drills: try running.drills())
-        embedded.onTimeline = workload.timeline
+        (embedded.onTimeline, embedded.onPurgeWithCopy) = (workload.timeline, endpoint.onPurge)
         let session = ConsoleSession(broker: embedded, display: display)
         let end = await Result {
             if Screen.isAvailable { try await session.run() } else { try await Self.printOverview(session, workload) }

@@ -20,6 +20,8 @@ public struct ConsoleBroker: Sendable {
     public var drills: (any DrillRunning)?
     /// Called whenever the screen changes, with whether it shows the timeline of the cluster.
     public var onTimeline: (@Sendable (_ isShown: Bool) -> Void)?
+    /// Called after a purge that has kept a copy. The broker itself sees only a consumer, and no purge.
+    public var onPurgeWithCopy: (@Sendable (_ vhost: String, _ queue: String) -> Void)?
     /// The tunnel through which it is reached.
     package var tunnel: Tunnel?
 

@@ -98,6 +98,9 @@ struct Session {
 
     mutating func update(_ state: inout ConsoleState, _ event: ConsoleEvent) {
         if case .performed = event { pendingChanges -= 1 }
+        if case .performed(let mutation, .success(.moved)) = event, mutation.words.verb == "purge" {
+            broker.onPurgeWithCopy?(mutation.target.vhost, mutation.target.name)
+        }
         if case .contextOpened(_, .success(let other)) = event { reached = other }
         let preferences = state.preferences
         let effects = state.update(event, at: client.now)
