@@ -225,12 +225,14 @@ struct MetricsTests {
         func rate() async throws -> Double {
             try await broker.endpoint.queue(vhost: "/", name: "q").messagesDetails?.rate ?? 0
         }
+        // The queue shrinks at every look below: a look that comes late would miss a single fall.
+        try await fill(broker.endpoint, "q", 500)
         try await eventually("the queue to grow") {
             try await fill(broker.endpoint, "q", 3)
             return try await rate() > 0 ? true : nil
         }
         try await eventually("the queue to shrink") {
-            _ = try await broker.endpoint.getMessages(vhost: "/", queue: "q", count: 50, mode: .remove, truncate: 0)
+            _ = try await broker.endpoint.getMessages(vhost: "/", queue: "q", count: 1, mode: .remove, truncate: 0)
             return try await rate() < 0 ? true : nil
         }
         try await broker.stop()
