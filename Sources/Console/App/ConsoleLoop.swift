@@ -14,6 +14,8 @@ final class ConsoleLoop {
     /// How long to wait for a move or a drill. If messages that a move has sent are not confirmed, they remain in both
     /// places. A drill must delete its queues.
     private static let jobWait: Duration = .seconds(10)
+    /// How long a frame waits for the monitor to sort the queues or to turn a page.
+    private static let pageWait: Duration = .milliseconds(8)
 
     private let screen: Screen
     private let open: (ConsoleBroker) -> OpenBroker
@@ -33,10 +35,12 @@ final class ConsoleLoop {
     func run(after first: ConsoleEvent?) -> ConsoleRunner.End {
         if let first { shown.update(first) }
         while true {
-            draw()
+            // A frame with the old rows would only delay the new ones.
+            let awaitsPage = exchange(&shown.session.awaitsPage, with: false)
+            if !awaitsPage { draw() }
             let ticking = [shown] + hidden.filter(\.state.hasWork)
             let wait = ticking.map { $0.state.nextTick - $0.session.client.now }.min() ?? .zero
-            let events = screen.events(timeout: max(.zero, wait))
+            let events = screen.events(timeout: awaitsPage ? Self.pageWait : max(.zero, wait))
             for event in events where !shown.state.isPastedYes(event, among: events) {
                 if let end = shown.session.handle(event, &shown.state) {
                     finish()

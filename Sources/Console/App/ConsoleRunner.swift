@@ -84,6 +84,8 @@ struct Session {
     /// Number of changes that were sent and have not ended.
     var pendingChanges = 0
     var hasQuit = false
+    /// Whether the monitor was asked for another page of queues, and has sent no state since.
+    var awaitsPage = false
     /// The preferences as they were last saved; nil while they have not changed since.
     var savedPreferences: Preferences?
 
@@ -97,6 +99,7 @@ struct Session {
     }
 
     mutating func update(_ state: inout ConsoleState, _ event: ConsoleEvent) {
+        if case .monitor = event { awaitsPage = false }
         if case .performed = event { pendingChanges -= 1 }
         if case .performed(let mutation, .success(.moved)) = event, mutation.words.verb == "purge" {
             broker.onPurgeWithCopy?(mutation.target.vhost, mutation.target.name)
@@ -124,6 +127,7 @@ struct Session {
 
     mutating func run(_ effect: Effect, _ state: inout ConsoleState) {
         if effect == .monitor(.refresh) { workers.refresh() }
+        if case .monitor(.list) = effect { awaitsPage = true }
         if case .monitor(.show(let resources)) = effect { broker.onTimeline?(resources.contains(.timeline)) }
         switch effect {
         case .monitor(.show(let resources)) where broker.settings.notify?.pollsEverywhere == true:

@@ -58,7 +58,7 @@ extension ConsoleState {
     /// Applies a filter to the open list.
     mutating func setFilter(_ text: String) -> [Effect] {
         list.filter = text.allSatisfy(\.isWhitespace) ? "" : text
-        updateRows()
+        updateList(of: panel)
         return panel.listing?.arranger.filterChanged(&self) ?? []
     }
 }

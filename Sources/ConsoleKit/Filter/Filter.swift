@@ -39,9 +39,9 @@ package struct Filter<Item>: Sendable {
                     names: [$0.title, $0.wholeTitle].flatMap(FilterParser.names(ofColumn:)), kind: $0.kind)
             })
         terms = try parser.terms(of: text)
-        let compared = (fields + columns).compactMap(\.value)
+        let compared = (fields + columns).compactMap { $0.value }
         let searched = columns.filter { $0.isSearched || searchesColumns && $0.isShown && $0.kind == .text }
-            .compactMap(\.value)
+            .compactMap { $0.value }
         self.compared = compared
         test = Self.join(terms.map { Self.test($0, compared: compared, searched: searched) }[...], decidedBy: false)
     }

@@ -70,26 +70,26 @@ struct CountedList: Sendable {
         let number = request.page - 1 <= (count - 1) / request.pageSize ? request.page : 1
         let wanted = Page<Int>.range(of: number, pageSize: request.pageSize, among: count)
         // The order of `QueueSortKey`, at a tenth of its cost: the entries are sorted by their ids.
-        func sort(by value: (QueueCounts.Entry) -> (some Comparable)?) {
+        func sort(by value: (_ place: Int) -> (some Comparable)?) {
             let isDescending = request.descending
-            places = places.least(wanted.upperBound, key: { value(entries[$0]) }) {
+            places = places.least(wanted.upperBound, key: value) {
                 QueueSortKey.isBefore($0, $1, isDescending) == true
             }
         }
         switch request.sort {
-        case .messages: sort { $0.messages }
-        case .messagesReady: sort { $0.ready }
-        case .messagesUnacknowledged: sort { $0.unacknowledged }
-        case .consumers: sort { $0.consumers }
-        case .type: sort { $0.type }
-        case .node: sort { $0.node }
-        case .vhost: sort { $0.id.vhost }
+        case .messages: sort { entries[$0].messages }
+        case .messagesReady: sort { entries[$0].ready }
+        case .messagesUnacknowledged: sort { entries[$0].unacknowledged }
+        case .consumers: sort { entries[$0].consumers }
+        case .type: sort { entries[$0].type }
+        case .node: sort { entries[$0].node }
+        case .vhost: sort { entries[$0].id.vhost }
         default:
             guard entries.first?.id.vhost !== entries.last?.id.vhost else {
                 if request.descending { places.reverse() }
                 break
             }
-            sort { $0.id.name }
+            sort { entries[$0].id.name }
         }
         page = Page(
             items: places[wanted].map { entries[$0] }, page: number, pageSize: request.pageSize,

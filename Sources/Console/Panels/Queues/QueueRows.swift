@@ -167,11 +167,12 @@ enum QueueRows {
 
     /// The totals of the listed queues, not of the whole broker. A queue without figures adds nothing.
     static func totals(_ rows: [ObjectRow]) -> String {
-        func sum(_ figure: (QueueRow) -> Int?) -> Int? {
-            let figures = rows.compactMap { $0.queueRow.flatMap(figure) }
+        let queues = rows.compactMap(\.queue)
+        func sum(_ figure: (QueueInfo) -> Int?) -> Int? {
+            let figures = queues.compactMap(figure)
             return figures.isEmpty && !rows.isEmpty ? nil : figures.reduce(0, &+)
         }
-        let (ready, unacked) = (sum { $0.queue.messagesReady }, sum { $0.queue.messagesUnacknowledged })
+        let (ready, unacked) = (sum { $0.messagesReady }, sum { $0.messagesUnacknowledged })
         return "ready \(Figures.count(ready))  unacked \(Figures.count(unacked))"
     }
 
