@@ -96,9 +96,11 @@ extension ConsoleState {
     }
 
     /// The same for the rows of one panel alone.
-    mutating func updateList(of panel: PanelID) {
+    mutating func updateList(of panel: PanelID, hasSameObjects: Bool = false) {
         var list = self[panel]
-        list.update(self, preview: panel == self.panel ? typedFilter?.text : nil, frozen: dialog?.freezesRows == true)
+        list.update(
+            self, preview: panel == self.panel ? typedFilter?.text : nil, frozen: dialog?.freezesRows == true,
+            hasSameObjects: hasSameObjects)
         self[panel] = list
     }
 

@@ -25,7 +25,7 @@ struct FilterPrompt: Dialog {
             var next = self
             next.field.handle(key)
             state.dialog = next
-            state.updateList(of: state.panel)
+            state.updateList(of: state.panel, hasSameObjects: true)
         }
         return []
     }

@@ -280,10 +280,7 @@ extension MonitorState {
 extension ConsoleState {
     /// All loaded queues with their findings, even if their list is filtered.
     fileprivate var loadedQueues: [QueueRow] {
-        let isFiltered = !queues.filter.isEmpty || queues.problemsOnly || typedFilter != nil
-        let isListed = !isFiltered && dialog?.freezesRows != true
-        let listed = isListed ? queues.rows.compactMap(\.queueRow) : []
-        let unlisted = (isListed ? [] : monitor.queues.value?.items ?? []) + (monitor.counted?.offPage ?? [])
+        let (listed, unlisted) = (queues.loaded.compactMap(\.queueRow), monitor.counted?.offPage ?? [])
         let (wiring, context) = (monitor[.wiring].value, QueueContext(self))
         return (listed + unlisted.map { QueueRow(listed: $0, context) }).map { row in
             guard row.queue.consumers != 0, row.queue.consumerDetails == nil,

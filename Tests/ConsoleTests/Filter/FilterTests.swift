@@ -130,7 +130,7 @@ func fields(panel: PanelID) throws {
     let state = try Fixture.console(monitor: MonitorState(endpoints: []))
     for (name, meaning) in fields {
         #expect(!name.contains { "<>=!~\" ".contains($0) || $0.isUppercase } && !meaning.isEmpty)
-        #expect(["1", "yes"].contains { listing.rows(state, "\(name)=\($0)").error == nil })
+        #expect(["1", "yes"].contains { listing.passing(listing.rows(state), "\(name)=\($0)").error == nil })
     }
 }
 

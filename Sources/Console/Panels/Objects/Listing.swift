@@ -22,9 +22,10 @@ final class Listing: Sendable {
     let emptyHint: String?
     /// The explanation of the selected row.
     let words: @Sendable (ConsoleState) -> RowWords?
-    /// The rows of the loaded objects that pass a filter, and the error in the filter. A filter with an error hides no
-    /// row.
-    let rows: @Sendable (ConsoleState, _ filter: String) -> (rows: [ObjectRow], error: String?)
+    /// The rows of the loaded objects.
+    let rows: @Sendable (ConsoleState) -> [ObjectRow]
+    /// The rows that pass a filter, and the error in the filter. A filter with an error hides no row.
+    let passing: @Sendable ([ObjectRow], _ filter: String) -> (rows: [ObjectRow], error: String?)
     /// The forms of the filter, for the help.
     let filterHelp: [(form: String, meaning: String)]
     /// How much of the list is loaded; nil if nothing is.
@@ -82,8 +83,8 @@ final class Listing: Sendable {
         self.refresh = refresh
         // Where the broker filters too, it knows only the names.
         let searchesColumns = !arranger.sendsFilter
-        self.rows = { state, text in
-            let all = rows(items(state).value?.items ?? [], state).map(\.erased)
+        self.rows = { rows(items($0).value?.items ?? [], $0).map(\.erased) }
+        passing = { all, text in
             do {
                 return (try Filter(text, columns: columns, searchesColumns: searchesColumns).passing(all), nil)
             } catch {

@@ -7,7 +7,9 @@ import Terminal
 /// The selection is an identity, never a row number, because rows appear, disappear and move.
 struct ObjectList: Sendable {
     let panel: PanelID
-    /// The loaded objects in the order shown.
+    /// All loaded objects, before the filter.
+    private(set) var loaded: [ObjectRow] = []
+    /// The objects that are shown, in their order.
     private(set) var rows: [ObjectRow] = []
     /// The totals of the rows, as text. Like the next figure, they are made only while the panel is open.
     private(set) var totals = ""
@@ -63,16 +65,16 @@ struct ObjectList: Sendable {
     // MARK: Updates
 
     /// Updates the rows from the monitor. `preview` is a filter that is being typed. `frozen`, while a dialog is open,
-    /// keeps the rows and their order; only their values change.
-    mutating func update(_ state: ConsoleState, preview: String?, frozen: Bool) {
+    /// keeps the rows and their order; only their values change. With `hasSameObjects` only the filter has changed.
+    mutating func update(_ state: ConsoleState, preview: String?, frozen: Bool, hasSameObjects: Bool) {
         guard let listing = panel.listing else { return }
+        if !hasSameObjects { loaded = listing.rows(state) }
         // Once the monitor has dropped the list, the panel shows no rows, also under a dialog.
         if frozen, listing.scope(state) != nil {
-            let fresh = Dictionary(
-                listing.rows(state, "").rows.map { ($0.ref, $0) }, uniquingKeysWith: { first, _ in first })
+            let fresh = Dictionary(loaded.map { ($0.ref, $0) }, uniquingKeysWith: { first, _ in first })
             rows = rows.map { fresh[$0.ref] ?? $0 }
         } else {
-            (rows, filterError) = listing.rows(state, preview ?? filter)
+            (rows, filterError) = listing.passing(loaded, preview ?? filter)
             listing.arranger.arrange(&rows, &order, listing, state.monitor)
             // Urgent rows come first, in every sort order.
             if problemsOnly {
