@@ -122,27 +122,38 @@ private func watched() throws -> ConsoleState {
         }
     }
 
-    @Test("a problem ends when its queue is mended or deleted, not when the queue leaves the page")
+    @Test("a problem ends when its queue is seen mended, empty or gone, not when the queue leaves the page")
     func endOfProblem() throws {
         func queue(_ name: String, consumers: Int) -> QueueInfo {
             Fixture.queue(name, "classic", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: consumers)
         }
-        func ends(listing name: String, of total: Int) throws -> Bool {
+        /// Whether each event of the queue "left" is an end. From the second refresh on, the page has a sound queue.
+        func ends(listing name: String, of total: Int, counted ready: Int? = nil, returns: Bool = false) throws
+            -> [Bool]
+        {
             var state = try Fixture.console()
             for step in 1...20 {
-                let items = [step == 1 ? queue("left", consumers: 0) : queue(name, consumers: 1)]
+                let items = [
+                    step == 1 || returns && step == 20 ? queue("left", consumers: 0) : queue(name, consumers: 1)
+                ]
                 var monitor = state.monitor
                 monitor.time = .seconds(60 + 5 * step)
                 monitor.queues = Sample(
                     value: Page(items: items, page: 1, pageSize: 1, filteredCount: total, totalCount: total),
                     sampledAt: monitor.time)
+                if let ready, step > 1 {
+                    let entry = QueueCounts.Entry(queue("left", consumers: 0).id, ready: ready, unacknowledged: 0)
+                    monitor.counted = CountedQueues(QueueCounts(entries: [entry], source: .prometheus(nodes: [])))
+                }
                 _ = state.update(.monitor(monitor), at: monitor.time)
             }
-            return state[EventsPanel.self].events.contains { $0.subject == "left" && $0.text.hasPrefix("ended") }
+            return state[EventsPanel.self].events.filter { $0.subject == "left" }.map { $0.text.hasPrefix("ended") }
         }
-        #expect(try ends(listing: "left", of: 2))
-        #expect(try ends(listing: "other", of: 1))
-        #expect(try !ends(listing: "other", of: 2))
+        #expect(try ends(listing: "left", of: 2) == [false, true])
+        #expect(try ends(listing: "other", of: 1) == [false, true])
+        #expect(try ends(listing: "other", of: 2, counted: 0) == [false, true])
+        #expect(try ends(listing: "other", of: 2, counted: 5) == [false])
+        #expect(try ends(listing: "other", of: 2, returns: true) == [false])
     }
 
     @Test("events and the user's actions survive a restart, each with its broker")

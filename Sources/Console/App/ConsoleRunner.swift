@@ -101,7 +101,9 @@ struct Session {
     mutating func update(_ state: inout ConsoleState, _ event: ConsoleEvent) {
         if case .monitor = event { awaitsPage = false }
         if case .performed = event { pendingChanges -= 1 }
-        if case .performed(let mutation, .success(.moved)) = event, mutation.words.verb == "purge" {
+        if case .performed(let mutation, .success(.moved(let tally, _))) = event, tally.isComplete,
+            mutation.words.verb == "purge"
+        {
             broker.onPurgeWithCopy?(mutation.target.vhost, mutation.target.name)
         }
         if case .contextOpened(_, .success(let other)) = event { reached = other }

@@ -17,7 +17,8 @@ enum Editor {
             try Data(text).write(to: file)
             if let failure = run(on: file) {
                 return .failure(
-                    Failure(reason: "the editor \(failure.reason); nothing was sent. $EDITOR names another editor"))
+                    Failure(reason: "the editor \(failure.reason); nothing was sent. Set $VISUAL to use another editor")
+                )
             }
             return .success(Array(try Data(contentsOf: file)))
         } catch {

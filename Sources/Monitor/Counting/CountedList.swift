@@ -62,7 +62,8 @@ struct CountedList: Sendable {
         return places
     }
 
-    /// Chooses the page. O(n) in the number of queues. Like RabbitMQ's, a page past the end is the first.
+    /// Chooses the page. O(n) in the number of queues for the first pages, O(n log n) for the last.
+    /// Like RabbitMQ's, a page past the end is the first.
     mutating func arrange(_ request: QueuePageRequest, _ filter: QueueFilter?) {
         guard let entries = counted?.counts.entries else { return }
         var places = apply(filter, to: entries)

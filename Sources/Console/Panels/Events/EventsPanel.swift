@@ -24,6 +24,8 @@ struct EventsPanel: Panel {
     static let maxEvents = 1_000
     /// A problem that is back within this time has not ended.
     private static let maxGap = Duration.seconds(15)
+    /// Above this number, the problems of queues that are not on the page are forgotten.
+    private static let maxProblems = 1_000
     /// Of the problems that begin or end at once, only so many are listed one by one.
     private static let maxAtOnce = 20
 
@@ -171,9 +173,7 @@ struct EventsPanel: Panel {
         var news = present.filter { problems[$0.key] == nil }.map(\.event)
         let known = problems
         problems = Dictionary(present.map { ($0.key, (known[$0.key]?.event ?? $0.event, nil)) }) { $1 }
-        lazy var checked = Set(
-            (monitor.queues.value?.items ?? []).map(\.id).filter { !monitor.hasOnlyCounts(of: $0) }
-                + (monitor.counted?.offPage ?? []).map(\.id))
+        lazy var unchecked = monitor.unchecked(among: Set(known.keys.compactMap(\.object?.id)))
         for (key, problem) in known where problems[key] == nil {
             let goneAt = problem.goneAt ?? monitor.time
             // The lists of exchanges and channels are not polled under every panel.
@@ -184,10 +184,9 @@ struct EventsPanel: Panel {
                 problems[key] = (problem.event, isUnseen ? nil : goneAt)
                 continue
             }
-            // A queue that has left the page may still have its problem.
-            if let object = key.object, object.panel == .queues, !monitor.hasCheckedAllQueues,
-                !checked.contains(object.id)
-            {
+            // A queue that has left the page may still have its problem, so it is looked for again later.
+            if let object = key.object, object.panel == .queues, unchecked.contains(object.id) {
+                if problems.count < Self.maxProblems { problems[key] = (problem.event, monitor.time) }
                 continue
             }
             var end = problem.event

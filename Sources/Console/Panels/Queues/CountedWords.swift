@@ -53,6 +53,15 @@ extension MonitorState {
     /// Whether only the counts of a listed queue are known.
     func hasOnlyCounts(of id: QueueID) -> Bool { counted.map { $0.readAt[id] == nil } ?? false }
 
+    /// Those of some queues that may have a problem unseen: they are not read in full, nor known to be empty or gone.
+    func unchecked(among ids: Set<QueueID>) -> Set<QueueID> {
+        if hasCheckedAllQueues { return [] }
+        let read = (queues.value?.items ?? []).filter { !hasOnlyCounts(of: $0.id) } + (counted?.offPage ?? [])
+        let unread = ids.subtracting(read.map(\.id))
+        guard let entries = counted?.counts.entries else { return unread }
+        return unread.intersection(entries.lazy.filter { $0.ready != 0 || $0.unacknowledged != 0 }.map(\.id))
+    }
+
     /// Whether the lists are the same as in the previous state, with all that the rows of the queues are made of.
     func hasSameLists(as old: MonitorState) -> Bool {
         history.queueUpdates == old.history.queueUpdates && queues.sampledAt == old.queues.sampledAt
