@@ -249,7 +249,7 @@ struct MonitorCore: Sendable {
         state.watched = poller.watched
         state.watchedByUser = watchList.added
         for resource in poller.resources {
-            if let path = resource.sample() { poller.update(&state[keyPath: path], of: resource, at: now) }
+            if let path = resource.sample { poller.update(&state[keyPath: path], of: resource, at: now) }
         }
         if poller.care.hasLeaders {
             let isLate = !poller.isPaused && membersReadAt.map { now - $0 > .seconds(10) } == true

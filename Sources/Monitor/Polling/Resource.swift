@@ -24,15 +24,15 @@ public final class Resource: Hashable, Sendable, CustomStringConvertible {
     /// Whether RabbitMQ keeps a slow answer, and repeats it.
     let isCachedByBroker: Bool
     let isSupported: @Sendable (EndpointCapabilities) -> Bool
-    /// The sample that shows the age and the last error; nil if the state has none. A closure, because key paths
-    /// are not `Sendable`.
-    let sample: @Sendable () -> SamplePath?
+    /// The sample that shows the age and the last error; nil if the state has none. Key paths are not `Sendable`,
+    /// but these hold nothing that changes.
+    nonisolated(unsafe) let sample: SamplePath?
     let pace: @Sendable (Poller) -> Pace
     /// The request that is wanted now; nil for none.
     let query: @Sendable (Poller) -> Query?
 
     init(
-        _ name: String, sample: @autoclosure @escaping @Sendable () -> SamplePath? = nil, demand: Demand = .always,
+        _ name: String, sample: SamplePath? = nil, demand: Demand = .always,
         isPerVhost: Bool = false, isCachedByBroker: Bool = false,
         isSupported: @escaping @Sendable (EndpointCapabilities) -> Bool = { _ in true },
         pace: @escaping @Sendable (Poller) -> Pace = { .statistics($0) },
