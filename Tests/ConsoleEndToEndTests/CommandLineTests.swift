@@ -43,6 +43,7 @@ struct CommandLineTests {
         let setUp = """
             cd "$1" && mkdir bin Sources Tests themes && touch Package.swift && cp "$2/run" . && cp "$2/Tests/prepare" Tests
             printf '%s\\n' '#!/bin/sh' 'echo compiling; [ -z "$BROKEN" ] || exit 3' \\
+                'touch -d "1 second" "$3/Package.resolved"' \\
                 'mkdir -p "$3/.build/release"; cp /bin/echo "$3/.build/release/warren"' >bin/swift
             chmod +x bin/swift
             """
