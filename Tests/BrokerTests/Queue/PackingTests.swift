@@ -6,9 +6,13 @@ import Testing
 
 @Suite("Messages that stay while others go")
 struct PackingTests {
-    @Test("they do not keep the memory of those that have gone, be they ready, shared, returned or held by a client")
-    func packed() throws {
-        let node = Node(NodeConfiguration(memoryLimit: 20_000_000, seed: 1), now: Instant(nanoseconds: 0))
+    @Test(
+        "they do not keep the memory of those that have gone, be they ready, shared, returned or held by a client",
+        arguments: [(20_000_000, nil), (4_000_000_000, 1 << 20)])
+    func packed(memoryLimit: Int, maxIdleBytes: Int?) throws {
+        var configuration = NodeConfiguration(memoryLimit: memoryLimit, seed: 1)
+        configuration.maxIdleBytes = maxIdleBytes
+        let node = Node(configuration, now: Instant(nanoseconds: 0))
         let client = try WireClient(node, opening: [1, 2, 3])
         client.send(ExchangeDeclare(exchange: "both", type: "fanout"), 1)
         for queue in ["stays", "too"] {
