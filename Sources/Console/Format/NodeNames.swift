@@ -26,7 +26,7 @@ struct NodeNames: Hashable, Sendable {
     /// A text with full node names if it fits in a width, else with short ones.
     func fit(_ text: String, _ width: Int) -> String {
         guard TextWidth.of(text) > width else { return text }
-        return names.reduce(text) { $0.replacing($1.whole, with: $1.short) }
+        return names.first { $0.whole == text }?.short ?? names.reduce(text) { $0.replacing($1.whole, with: $1.short) }
     }
 }
 

@@ -28,10 +28,11 @@ package struct Footnote {
     /// Draws it so that it ends in a row. Returns the row where it begins.
     @discardableResult
     package func draw(row: Int, _ canvas: inout Canvas) -> Int {
-        let (columns, top) = (canvas.size.columns, row + 1 - rowCount(on: canvas.size))
+        let lines = lines(on: canvas.size)
+        let (columns, top) = (canvas.size.columns, row + 1 - max(1, lines.count))
         canvas.fill(Rect(column: 0, row: top, columns: columns, rows: row + 1 - top), .text)
         if let sign { canvas.put(sign.0, sign.1, column: 1, row: top) }
-        for (row, line) in zip(top..., lines(on: canvas.size)) { canvas.put(line, role, column: indent, row: row) }
+        for (row, line) in zip(top..., lines) { canvas.put(line, role, column: indent, row: row) }
         if let hint { canvas.put(hint, .dim, endingAt: columns - 1, row: row) }
         return top
     }

@@ -71,7 +71,7 @@ struct CountedList: Sendable {
         let number = request.page - 1 <= (count - 1) / request.pageSize ? request.page : 1
         let wanted = Page<Int>.range(of: number, pageSize: request.pageSize, among: count)
         // The order of `QueueSortKey`, at a tenth of its cost: the entries are sorted by their ids.
-        func sort(by value: (_ place: Int) -> (some Comparable)?) {
+        @inline(__always) func sort(by value: (_ place: Int) -> (some Comparable)?) {
             let isDescending = request.descending
             places = places.least(wanted.upperBound, key: value) {
                 QueueSortKey.isBefore($0, $1, isDescending) == true
@@ -182,21 +182,19 @@ struct CountedList: Sendable {
 
 extension [Int] {
     /// The first elements of a stable sort by their keys. It reads each key once, and keeps only a few times `count` keys.
+    /// Inlined, because calling the two closures for each element took most of its time.
+    @inline(__always)
     fileprivate func least<Key>(_ count: Int, key: (Int) -> Key, by isBefore: (Key, Key) -> Bool) -> [Int] {
         var best: [(key: Key, element: Int)] = []
         var limit: Key?
-        func cut() {
+        for (place, element) in enumerated() {
+            let key = key(element)
+            if limit.map({ isBefore(key, $0) }) ?? true { best.append((key, element)) }
+            guard best.count >= 3 * count || place == endIndex - 1 else { continue }
             best.sort { isBefore($0.key, $1.key) }
             best.removeLast(Swift.max(0, best.count - count))
             limit = best.last?.key
         }
-        for element in self {
-            let key = key(element)
-            if let limit, !isBefore(key, limit) { continue }
-            best.append((key, element))
-            if best.count >= 3 * count { cut() }
-        }
-        cut()
         return best.map(\.element)
     }
 }

@@ -50,10 +50,12 @@ public enum TextWidth {
     public static func wrap(_ text: some StringProtocol, _ width: Int, limit: Int = 1_000) -> [String] {
         guard width > 0 else { return [] }
         var lines: [String] = []
-        var line = ""
+        var (line, used) = ("", 0)
         for word in text.split(whereSeparator: \.isWhitespace) {
-            if !line.isEmpty, of(line) + 1 + of(word) <= width {
-                line += " " + string(Array(GlyphSequence(word))[...])
+            let columns = of(word)
+            if !line.isEmpty, used + 1 + columns <= width {
+                line += " " + (ofPlain(String(word)) == nil ? string(Array(GlyphSequence(word))[...]) : String(word))
+                used += 1 + columns
                 continue
             }
             if !line.isEmpty { lines.append(line) }
@@ -65,6 +67,7 @@ public enum TextWidth {
                 rest = rest.dropFirst(max(head.count, 1))
             }
             line = string(rest)
+            used = of(line)
             if lines.count >= limit { return Array(lines.prefix(limit)) }
         }
         if !line.isEmpty { lines.append(line) }

@@ -83,7 +83,7 @@ enum QueueRows {
         .init(
             .picture("FEAT", 4, 11, "D durable, A auto-delete, X exclusive, + other arguments").from(wide)
                 .written(features).styled(.dim)
-                .spelled { queue in flags(queue).map { $0.isSet ? $0.word : nil } }),
+                .spelled { queue in flags.filter { $0.isSet(queue) }.map(\.word) }),
         .init(
             .count("TOTAL", 6, 8, "ready, unacknowledged and held together") { $0.messages }.from(wide).dimmedIfZero
                 .field("total", "all messages: ready, unacknowledged, delayed, dead letters"), by: .messages),
@@ -150,17 +150,14 @@ enum QueueRows {
         return String(text[..<slash]) + (text.hasSuffix("!") ? "!" : "")
     }
 
-    private static func flags(_ queue: QueueInfo) -> [(isSet: Bool, letter: String, word: String)] {
-        [
-            (queue.durable == true, "D", "durable"), (queue.autoDelete == true, "A", "auto-delete"),
-            (queue.exclusive == true, "X", "exclusive"),
-            (queue.arguments.keys.contains { $0 != "x-queue-type" }, "+", "arguments"),
-        ]
-    }
+    private static let flags: [(letter: String, word: String, isSet: @Sendable (QueueInfo) -> Bool)] = [
+        ("D", "durable", { $0.durable == true }), ("A", "auto-delete", { $0.autoDelete == true }),
+        ("X", "exclusive", { $0.exclusive == true }),
+        ("+", "arguments", { $0.arguments.keys.contains { $0 != "x-queue-type" } }),
+    ]
 
-    private static func features(_ queue: QueueInfo) -> String {
-        let letters = flags(queue).filter(\.isSet).map(\.letter).joined()
-        return letters.isEmpty ? Figures.notProvided : letters
+    private static func features(_ queue: QueueInfo) -> String? {
+        flags.reduce(nil) { $1.isSet(queue) ? ($0 ?? "") + $1.letter : $0 }
     }
 
     // MARK: Totals and export
