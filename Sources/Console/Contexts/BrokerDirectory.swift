@@ -98,11 +98,5 @@ extension EndpointError {
     }
 
     /// Why a context cannot be used, as text.
-    var contextWords: String {
-        switch self {
-        case .notBegun(_, let reason): reason
-        case .unauthorized(let address): "\(address) does not accept the login; check user and password, or the token"
-        default: message
-        }
-    }
+    var contextWords: String { if case .notBegun(_, let reason) = self { reason } else { message } }
 }

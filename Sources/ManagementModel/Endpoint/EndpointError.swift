@@ -9,7 +9,7 @@ public indirect enum EndpointError: Error, Hashable, Sendable {
     case noManagement(_ address: String, reason: String)
     /// No complete reply in time. Whether a change happened is not known.
     case timedOut(_ address: String, after: Duration)
-    /// The user or password is not accepted (401).
+    /// The user, password or token is not accepted (401).
     case unauthorized(_ address: String)
     /// The user may not do this (403); `tagNeeded` is the missing user tag, `nil` if a permission is missing.
     case forbidden(_ resource: String, tagNeeded: String?)
@@ -78,7 +78,7 @@ extension EndpointError: CustomStringConvertible {
             case .timedOut(let address, let limit):
                 "\(address) gave no complete answer within \(limit.secondsText) s; it may be overloaded"
             case .unauthorized(let address):
-                "\(address) does not accept this user or password; check both"
+                "\(address) does not accept the login; check user and password, or the token"
             case .forbidden(let resource, let tag?):
                 "this user may not use \(resource); it needs the tag '\(tag)'"
             case .forbidden(let resource, nil):
