@@ -1,3 +1,5 @@
+import Foundation
+
 /// Why a file of the user cannot be used: which file, which place, and what would be right.
 public struct FileError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The file, if the error concerns one.
@@ -25,5 +27,18 @@ extension String {
     /// The text with a blank for each character that would control a terminal.
     var withoutControls: String {
         String(unicodeScalars.map { $0.properties.generalCategory == .control ? " " : Character($0) })
+    }
+}
+
+extension Error {
+    /// Why a call on a file has failed, in the system's words: "Is a directory". On Linux, Foundation 6.3 has only a
+    /// number for most causes: "NSCocoaErrorDomain error 256".
+    package var systemReason: String {
+        switch (self as? CocoaError)?.underlying {
+        case let cause as POSIXError: String(cString: strerror(cause.code.rawValue))
+        case let cause as NSError where cause.domain == NSPOSIXErrorDomain:
+            String(cString: strerror(Int32(clamping: cause.code)))
+        default: localizedDescription
+        }
     }
 }

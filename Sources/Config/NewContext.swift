@@ -38,7 +38,7 @@ package struct NewContext: Hashable, Sendable {
         do {
             try Self.replace(file, with: text, mode: mode ?? 0o600)
         } catch {
-            throw FileError(file: path, reason: "the file cannot be written: \(error.localizedDescription)")
+            throw FileError(file: path, reason: "the file cannot be written: \(error.systemReason)")
         }
         return named.path(percentEncoded: false)
     }

@@ -39,7 +39,7 @@ package struct YAMLFile {
             defer { try? handle.close() }
             data = try handle.read(upToCount: maxSize + 1) ?? Data()
         } catch {
-            throw FileError(file: path, reason: "the file cannot be read: \(error.localizedDescription)")
+            throw FileError(file: path, reason: "the file cannot be read: \(error.systemReason)")
         }
         guard data.count <= maxSize else {
             throw FileError(file: path, reason: "the file is larger than \(maxSize) bytes")

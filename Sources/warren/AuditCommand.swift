@@ -122,7 +122,7 @@ struct AuditCommand: AsyncParsableCommand {
         } catch let failure as Failure {
             throw failure
         } catch {
-            throw Failure("--ignore \(ignore): \(error.localizedDescription)", .usage)
+            throw Failure("--ignore \(ignore): \(error.systemReason)", .usage)
         }
     }
 

@@ -94,7 +94,7 @@ struct DefinitionsCommand: ParsableCommand {
             } catch let error as EndpointError {
                 throw Failure("\(error.message); a part may be there, and diff shows the rest", error.failure.status)
             } catch {
-                throw Failure("the action log: \(error.localizedDescription); diff shows what was sent", .ioError)
+                throw Failure("the action log: \(error.systemReason); diff shows what was sent", .ioError)
             }
         }
     }

@@ -234,7 +234,8 @@ func passwordCommandHangs() async {
     "a password that cannot be had is an error that says where it should have come from",
     arguments: [
         (PasswordSource.environment("MQ"), "password_env MQ: it is not set"),
-        (.file("/nonexistent/mq"), "password_file /nonexistent/mq: the file cannot be read"),
+        (.file("/nonexistent/mq"), "password_file /nonexistent/mq: the file cannot be read: No such file"),
+        (.file("/dev"), "password_file /dev: the file cannot be read: Is a directory"),
         (.file("/dev/null"), "password_file /dev/null: its first line is empty"),
         (.command(["exit 3"]), "password_command exit: ended with status 3"),
         (.command(["no-such-program-here", "x"]), "password_command no-such-program-here: ended with status 127"),
@@ -248,4 +249,10 @@ func passwordErrors(source: PasswordSource, message: String) async {
     } throws: {
         "\($0)".contains(message)
     }
+}
+
+@Test("the errors of FileManager, which have another type than those of FileHandle, get the system's words too")
+func systemReason() {
+    let error = #expect(throws: (any Error).self) { try FileManager.default.contentsOfDirectory(atPath: "/dev/null") }
+    #expect(error?.systemReason == "Not a directory")
 }

@@ -124,7 +124,7 @@ private final class OpenBroker {
         do {
             state[EventsPanel.self].restore(try EventFile(beside: options.actionLog).load(of: state.brokerName))
         } catch {
-            mailbox.post(.trouble("earlier events cannot be read: \(error.localizedDescription)"))
+            mailbox.post(.trouble("earlier events cannot be read: \(error.systemReason)"))
         }
         polling = Task { await client.run() }
         broker.tunnel?.report { mailbox.post(ConsoleEvent($0)) }

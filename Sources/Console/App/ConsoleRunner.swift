@@ -57,7 +57,7 @@ extension ConsoleRunner {
             let moves = try options.actionLog.claimInterruptedMoves()
             return moves.isEmpty ? nil : .interrupted(moves)
         } catch {
-            return .trouble("the action log cannot be read: \(error.localizedDescription)")
+            return .trouble("the action log cannot be read: \(error.systemReason)")
         }
     }
 }
@@ -123,7 +123,7 @@ struct Session {
         do {
             try recorder.save(&state, isLast: isLast)
         } catch {
-            mailbox.post(.trouble((error as? RecordingError)?.description ?? error.localizedDescription))
+            mailbox.post(.trouble((error as? RecordingError)?.description ?? error.systemReason))
         }
     }
 
@@ -184,7 +184,7 @@ struct Session {
             do {
                 try log.append(ActionRecord(mutation, endpoint: endpoint.address, time: Date()))
             } catch {
-                let reason = "it could not be logged: \(error.localizedDescription)"
+                let reason = "it could not be logged: \(error.systemReason)"
                 mailbox.post(.performed(mutation, .failure(.notBegun("the change", reason: reason))))
                 return
             }
@@ -195,7 +195,7 @@ struct Session {
                 mailbox.post(.performed(mutation, result))
             } catch {
                 mailbox.post(.performed(mutation, result))
-                mailbox.post(.trouble("the result of this change could not be logged: \(error.localizedDescription)"))
+                mailbox.post(.trouble("the result of this change could not be logged: \(error.systemReason)"))
             }
         }
     }

@@ -46,7 +46,7 @@ struct Desk {
                 let rows = table.rows.count == 1 ? "1 row" : "\(Figures.exact(table.rows.count)) rows"
                 mailbox.post(.done("\(rows) written to \(path)"))
             } catch {
-                mailbox.post(.trouble("\(path) could not be written: \(error.localizedDescription)"))
+                mailbox.post(.trouble("\(path) could not be written: \(error.systemReason)"))
             }
         }
     }

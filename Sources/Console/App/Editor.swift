@@ -22,7 +22,7 @@ enum Editor {
             }
             return .success(Array(try Data(contentsOf: file)))
         } catch {
-            return .failure(Failure(reason: error.localizedDescription))
+            return .failure(Failure(reason: error.systemReason))
         }
     }
 

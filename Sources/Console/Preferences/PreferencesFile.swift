@@ -35,7 +35,7 @@ struct PreferencesFile: Sendable {
                 attributes: [.posixPermissions: 0o700])
             try Data(saved.printableJSON().utf8).write(to: file, options: .atomic)
         } catch {
-            throw FileError(file: path, reason: error.localizedDescription)
+            throw FileError(file: path, reason: error.systemReason)
         }
     }
 }

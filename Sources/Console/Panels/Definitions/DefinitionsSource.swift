@@ -1,3 +1,4 @@
+import Config
 import Foundation
 public import ManagementModel
 import Monitor
@@ -104,7 +105,7 @@ public struct DefinitionsSource: Hashable, Sendable {
         } catch let error as DecodingError {
             throw failure(error.withoutValues)
         } catch {
-            throw failure("cannot be read: \(error.localizedDescription)")
+            throw failure("cannot be read: \(error.systemReason)")
         }
         var lists = definitions
         lists.rabbitVersion = nil
@@ -128,7 +129,7 @@ public struct DefinitionsSource: Hashable, Sendable {
         } catch {
             // A part of a file must not be taken for a backup.
             unlink(Self.expanded(path))
-            throw failure("cannot be written: \(error.localizedDescription)")
+            throw failure("cannot be written: \(error.systemReason)")
         }
     }
 

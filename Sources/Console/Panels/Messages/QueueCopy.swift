@@ -1,3 +1,4 @@
+import Config
 import Foundation
 import ManagementModel
 import MessagesModel
@@ -222,7 +223,7 @@ struct ListCopies: Request {
                 let found = try read()
                 context.post(.news { if $0.dialog == nil { open(found, &$0) } })
             } catch {
-                context.post(.trouble("\(folder) cannot be read: \(error.localizedDescription)"))
+                context.post(.trouble("\(folder) cannot be read: \(error.systemReason)"))
             }
         }
     }
@@ -293,7 +294,7 @@ struct ListCopies: Request {
             refusal: { Precondition.noRunningMove.refusal($0).map { "remove: \($0)" } },
             perform: { _ throws(EndpointError) in
                 do { try FileManager.default.removeItem(atPath: found.path) } catch {
-                    throw .notBegun("the removal", reason: error.localizedDescription)
+                    throw .notBegun("the removal", reason: error.systemReason)
                 }
                 return .accepted
             }, onlyReads: true)
