@@ -212,6 +212,32 @@ struct DashboardTests {
             ])
     }
 
+    @Test("the problem of a channel has not ended when an exchange explains it, but when its messages arrive")
+    func explainedProblem() throws {
+        var state = try dashboard()
+        func ends(at times: [Int], dropped: Double, hasExchanges: Bool) -> [Bool] {
+            for time in times {
+                state.receive(at: time) { monitor in
+                    monitor.channels.value?.items[1].messageStats?.dropUnroutable = Measured(700, rate: dropped)
+                    if !hasExchanges { monitor.exchanges.sampledAt = .zero }
+                }
+            }
+            let events = state[EventsPanel.self].events.filter { $0.subject.hasPrefix("order-taker") }
+            return events.map { $0.text.hasPrefix("ended") }
+        }
+        #expect(ends(at: [100], dropped: 12, hasExchanges: false) == [false])
+        #expect(ends(at: [120, 140, 160], dropped: 12, hasExchanges: true) == [false])
+        #expect(ends(at: [180, 200], dropped: 0, hasExchanges: true) == [false, true])
+    }
+
+    @Test("a consumer is not blamed for the messages that another client has fetched", arguments: [0, 5])
+    func heldByAnother(ready: Int) throws {
+        var queue = Fixture.stalled(ready: ready)
+        queue.messagesUnacknowledged = 92
+        let state = try Fixture.console(monitor: Fixture.monitor(queues: [queue]), panel: .overview)
+        #expect(state.attention.items.map(\.brief) == (ready == 0 ? [] : ["pay-2 holds 10 of 10 and does not ack"]))
+    }
+
     @Test("the header sums the problems up on every panel, and is green only without any")
     func header() throws {
         var state = try dashboard(120, 40) { monitor in

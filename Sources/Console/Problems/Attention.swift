@@ -60,6 +60,8 @@ struct Attention: Sendable {
     private(set) var items: [Item] = []
     /// The objects of the items.
     private(set) var targets: [ObjectRef] = []
+    /// The objects that have a problem but no item, because the item of a node, a queue or an exchange tells its cause.
+    private(set) var explained: Set<ObjectRef> = []
     /// Whether the broker's totals count dropped messages that no polled list explains yet.
     private(set) var hasUnexplainedLoss = false
 
@@ -73,6 +75,7 @@ struct Attention: Sendable {
         let exchanges = monitor.recent(monitor.exchanges)?.items
         let channels = monitor.recent(monitor.channels)?.items
         let outages = addNodes(monitor, queues: queues)
+        explained = Set(outages.map(ObjectRef.queue))
         items += outages.isEmpty ? loaded.items : loaded.items.filter { !outages.contains($0.opens.id) }
         let isExplained = addExchanges(exchanges ?? [], publishers: channels ?? [], monitor)
         let isClusterAtFault = items.contains { $0.opens.panel == .nodes && $0.role == .critical }
@@ -86,7 +89,7 @@ struct Attention: Sendable {
             case .unroutable? where !isExplained:
                 let isLoss = (channel.messageStats?.dropUnroutable?.rate ?? 0) > 0
                 add(channel, Self.unroutable(channel.unroutableRate, from: nil, isLoss: isLoss), isLoss: isLoss)
-            // The line of the queue, the exchange or the node tells the cause.
+            case .unconfirmed?, .refused?, .unroutable?: explained.insert(ChannelRows.row(channel).ref)
             default: break
             }
         }

@@ -85,7 +85,7 @@ extension ConsoleState {
         // The overview's lines are made once, and only if a list has a new sample.
         var attention: [Attention.Item]?
         func listed(in panel: PanelID) -> [Problem] {
-            let items = attention ?? presentAttention
+            let items = attention ?? presentAttention.items
             attention = items
             return items.filter { $0.opens.panel == panel }.map(Problem.init)
         }
@@ -111,10 +111,10 @@ extension ConsoleState {
     }
 
     /// What needs attention now, also while the screen shows the past.
-    var presentAttention: [Attention.Item] {
+    var presentAttention: Attention {
         var present = self
         _ = present.leavePast()
-        return present.attention.items
+        return present.attention
     }
 
     private func lookAtContexts(_ watch: inout ProblemWatch) {

@@ -35,10 +35,10 @@ struct EventsPanel: Panel {
         objects: { _ in [] },
         unlisted: { _ in nil },
         rows: { entries, state in
-            let offset = state.settings.utcOffset
+            let (offset, nodes) = (state.settings.utcOffset, state.nodeNames)
             return entries.map { entry in
                 Row(
-                    entry.ref, ListedEvent(event: entry.event, offset: offset),
+                    entry.ref, ListedEvent(event: entry.event, offset: offset, nodes: nodes),
                     words: "\(entry.event.subject): \(entry.event.text)", role: entry.event.level.role)
             }
         })
@@ -141,7 +141,8 @@ struct EventsPanel: Panel {
         if !keys.isEmpty { told = Set(keys) }
     }
 
-    private mutating func see(_ items: [Attention.Item], _ monitor: MonitorState) {
+    private mutating func see(_ attention: Attention, _ monitor: MonitorState) {
+        let items = attention.items
         guard items != settled || monitor.status != .live else { return }
         let now = monitor.wallClock + monitor.time / .seconds(1)
         var present: [(key: Problem.Key, event: LoggedEvent)] = []
@@ -180,6 +181,7 @@ struct EventsPanel: Panel {
             let isUnseen =
                 key.object?.panel == .exchanges && monitor.recent(monitor.exchanges) == nil
                 || key.object?.panel == .channels && monitor.recent(monitor.channels) == nil
+                || key.object.map(attention.explained.contains) == true
             guard problem.event.kind != .problem || !isUnseen && monitor.time - goneAt >= Self.maxGap else {
                 problems[key] = (problem.event, isUnseen ? nil : goneAt)
                 continue
@@ -212,6 +214,7 @@ struct EventsPanel: Panel {
 private struct ListedEvent: Sendable {
     let event: LoggedEvent
     let offset: Duration
+    var nodes = NodeNames([])
 
     var time: String {
         FailoverWords.day(event.time, offset: offset) + " " + FailoverWords.clock(event.time, offset: offset).prefix(10)
@@ -225,7 +228,7 @@ private let eventColumns: [Column<ListedEvent>] = [
         .dim),
     .text("SUBJECT", 20, 1, "the node, queue or other object", \.event.subject).field("subject"),
     .name("EVENT", 30, "what happened", \.event.text).field("name", "what happened").drawn {
-        TextWidth.cutEnd($0.event.text, $1)
+        TextWidth.cutEnd($0.nodes.fit($0.event.text, $1), $1)
     },
 ]
 

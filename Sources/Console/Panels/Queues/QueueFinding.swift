@@ -132,6 +132,8 @@ enum QueueFinding: Hashable, Sendable {
         case .unlimited?: return nil
         case .messages(let most)?:
             guard most > 0, unacked >= most else { return nil }
+            // Beyond the limit, a client that is no consumer holds some, as after `basic.get`. It may hold all of them.
+            guard unacked == most || queue.messagesReady != 0 else { return nil }
             known = most
         case nil:
             guard (queue.messagesReady ?? 0) > 0, recent.allSatisfy({ ($0.deliver ?? 0) == 0 }) else { return nil }
@@ -139,7 +141,7 @@ enum QueueFinding: Hashable, Sendable {
         let quiet = both(points.last?.time, points.lastAckTime).map { $0 - $1 } ?? .zero
         let active = queue.consumerDetails?.filter { $0.active != false }
         let consumer = active?.count == 1 ? active?.first?.title : nil
-        return .stalled(unacked: unacked, limit: known, consumer: consumer, quiet: quiet)
+        return .stalled(unacked: known ?? unacked, limit: known, consumer: consumer, quiet: quiet)
     }
 
     private static func trend(_ queue: QueueInfo, _ points: Ring<QueuePoint>, limit: Int?) -> QueueFinding? {
