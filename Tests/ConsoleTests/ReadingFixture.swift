@@ -50,10 +50,13 @@ enum ReadingFixture {
         return message
     }
 
-    /// The browser on the queue `invoices`, which holds some dead letters.
-    static func browser(_ count: Int = 12, size: Size = Size(columns: 80, rows: 24)) throws -> ConsoleState {
+    /// The browser on a queue, which holds some dead letters.
+    static func browser(_ count: Int = 12, of queue: String = "invoices", size: Size = Size(columns: 80, rows: 24))
+        throws -> ConsoleState
+    {
         var monitor = try monitor()
         monitor.wallClock = 1_798_259_940
+        monitor.queues.value?.items[0].name = queue
         var state = try Fixture.console(columns: size.columns, rows: size.rows, monitor: monitor)
         let reading = state.press(["m", .enter, .enter])
         _ = state.answer(reading)

@@ -126,6 +126,17 @@ struct TourTests {
         try tourist.follow(until: .crash)
     }
 
+    @Test("it has the dead letters put back that the browser holds")
+    func heldMessages() throws {
+        var tourist = try Tourist()
+        try tourist.follow(until: .sendBack)
+        var state = try ReadingFixture.browser(of: Tour.deadLetters.name)
+        _ = state.press(["2"])
+        tourist.state[MessagesPanel.self] = state[MessagesPanel.self]
+        #expect(tourist.line.hasSuffix("press S"))
+        try tourist.follow(until: .crash)
+    }
+
     @Test("a change that fails or hits another object ends no step")
     func withoutEffect() throws {
         var tourist = try Tourist()

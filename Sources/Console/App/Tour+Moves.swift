@@ -27,6 +27,12 @@ extension Tour.Step {
         if state.status?.outcome == .pending || state[QueuesPanel.self].move != nil { return "wait" }
         if self == .restart, state.monitor.deadNode == nil { return "watch it catch up" }
         if state.tour?.awaitsEffect(of: action, at: state.now) == true { return "wait" }
+        // Neither a move nor a purge gets the messages that the browser holds.
+        if let feed = state.feed, feed.isActive, feed.isQueue, state.panel != .messages,
+            isTarget(.queue(feed.order.target), state)
+        {
+            return press(.stopMove)
+        }
         if isAimed(state), state.refusal(of: action) == nil { return press(action) }
         if state.panel == .overview, let step = stepInBox(state) { return press(step) }
         if state.keyScope != .panel(panel) { return press(.show(panel)) }
