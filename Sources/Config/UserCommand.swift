@@ -76,6 +76,8 @@ package struct UserCommand: Sendable {
         if running.isCancelled { throw Failure(reason: "it did not end within \(limitText)") }
         switch result {
         case .success((.exited(0), let output)): return output
+        // POSIX, Shell Command Language §2.8.2.
+        case .success((.exited(127), _)): throw Failure(reason: "ended with status 127 (command not found)")
         case .success((.exited(let code), _)): throw Failure(reason: "ended with status \(code)")
         // Shells add 128 to a signal.
         case .success((.signaled(let number), _)): throw Failure(reason: "ended with status \(128 + number)")

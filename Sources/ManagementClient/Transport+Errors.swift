@@ -90,7 +90,7 @@ extension Transport {
         guard isTLS(error) else { return nil }
         let text = String(describing: error)
         if text.contains("WRONG_VERSION_NUMBER") { return "it does not speak TLS on that port" }
-        if text.contains("CERTIFICATE_VERIFY_FAILED") { return "its certificate is not trusted" }
+        if text.contains("CERTIFICATE_VERIFY_FAILED") { return EndpointError.untrusted }
         if text.contains("ALERT_CERTIFICATE_REQUIRED") { return "it requires a certificate of the client" }
         if text.contains("ALERT_UNKNOWN_CA") { return "it does not trust the client's certificate" }
         if text.contains("failedToLoadPrivateKey") { return "the client's key does not fit its certificate" }

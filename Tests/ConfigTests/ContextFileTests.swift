@@ -238,7 +238,10 @@ func passwordCommandHangs() async {
         (.file("/dev"), "password_file /dev: the file cannot be read: Is a directory"),
         (.file("/dev/null"), "password_file /dev/null: its first line is empty"),
         (.command(["exit 3"]), "password_command exit: ended with status 3"),
-        (.command(["no-such-program-here", "x"]), "password_command no-such-program-here: ended with status 127"),
+        (
+            .command(["no-such-program-here", "x"]),
+            "password_command no-such-program-here: ended with status 127 (command not found)"
+        ),
         (.command(["true", "x"]), "password_command true: its first line is empty"),
         (.command(["head", "-c", "5000", "/dev/zero"]), "at most 4096 bytes"),
         (.command(["cat", "/dev/zero"]), "its output is larger than 1048576 bytes"),

@@ -209,11 +209,16 @@ func faultMenu() throws {
     #expect(state.press([.tab, .enter]) == [.perform(.inject(.node("warren2", .crash)))])
 }
 
-@Test("whoever slows a link is told by how much, and what waits for it")
-func slowLink() throws {
+@Test(
+    "whoever slows or cuts a link is told what clients will notice",
+    arguments: [
+        ("5", .slow, "Confirms that need both nodes take 50 ms longer each way."),
+        ("1", .cut, "Clients of either node may lose the queues"),
+    ] as [(Key, LinkFault, String)])
+func faultyLink(key: Key, kind: LinkFault, sentence: String) throws {
     var state = try FailoverFixture.console(now: 9_750)
-    let fault = Fault.link("warren1", "warren2", .slow)
-    guard case .reread(let ticket, .inject(fault))? = state.press(["f", "5"]).first else {
+    let fault = Fault.link("warren1", "warren2", kind)
+    guard case .reread(let ticket, .inject(fault))? = state.press(["f", key]).first else {
         Issue.record("nothing was read")
         return
     }
@@ -221,7 +226,7 @@ func slowLink() throws {
     _ = state.update(.reread(ticket, .success(.injecting(fault, reading))), at: state.now)
     let text = state.lines.joined(separator: "\n")
     #expect(text.contains("No queue stops and none loses its leader."))
-    #expect(text.contains("Confirms that need both nodes take 50 ms longer each way."))
+    #expect(text.contains(sentence))
     #expect(state.press([.tab, .enter]) == [.perform(.inject(fault))])
 }
 

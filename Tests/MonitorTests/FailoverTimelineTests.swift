@@ -291,6 +291,9 @@ func stillSafe() {
         StillSafe(Fixture.recording(now: 9_000)).sentence
             == "Still safe: 3 of 3 is a majority. If one node fails, no replicated queue stops. mail is stored only on warren2."
     )
+    var several = StillSafe(Fixture.recording(now: 9_000))
+    several.alone += [("invoices", "warren1"), ("audit", "warren3")]
+    #expect(several.sentence.hasSuffix("mail, invoices and 1 more of the watched queues have no replica."))
     var polled = FailoverRecording()
     polled.merge(Fixture.answer(), isPolled: true)
     #expect(StillSafe(polled).sentence.hasSuffix("; the probe has lost nothing."))

@@ -45,6 +45,9 @@ extension EndpointError {
     /// The reason of ``unreachable(_:reason:atProxy:)`` for a connection that ended before the answer.
     public static let connectionClosed = "the connection was closed"
 
+    /// The reason for a broker's certificate that has expired, or that no known authority has issued.
+    public static let untrusted = "its certificate is not trusted"
+
     /// Whether a change that ends with this error may have been made, or may still be.
     public var leavesResultUnknown: Bool {
         switch self {
@@ -69,6 +72,8 @@ extension EndpointError: CustomStringConvertible {
             switch self {
             case .unreachable(let address, let reason, atProxy: true):
                 "\(address) cannot be reached: \(reason)"
+            case .unreachable(let address, Self.untrusted, _):
+                "\(address) cannot be reached (\(Self.untrusted)); if a private authority has issued it, use --cacertfile"
             case .unreachable(let address, let reason, atProxy: false) where reason.contains("certificate"):
                 "\(address) cannot be reached (\(reason)); check the host name, cacertfile, certfile and keyfile"
             case .unreachable(let address, let reason, atProxy: false):

@@ -82,7 +82,12 @@ public struct StillSafe: Sendable {
             sentence += losses ?? "."
         } else {
             sentence += " If one node fails, no replicated queue stops."
-            if isFull, let first = alone.first { sentence += " \(first.queue) is stored only on \(first.node)." }
+            if isFull, let first = alone.first {
+                sentence +=
+                    alone.count == 1
+                    ? " \(first.queue) is stored only on \(first.node)."
+                    : " \(Self.list(alone.map(\.queue))) have no replica."
+            }
         }
         return sentence
     }
