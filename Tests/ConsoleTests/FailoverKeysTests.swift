@@ -213,7 +213,7 @@ func faultMenu() throws {
     "whoever slows or cuts a link is told what clients will notice",
     arguments: [
         ("5", .slow, "Confirms that need both nodes take 50 ms longer each way."),
-        ("1", .cut, "Clients of either node may lose the queues"),
+        ("1", .cut, "Clients of either node may not reach the queues"),
     ] as [(Key, LinkFault, String)])
 func faultyLink(key: Key, kind: LinkFault, sentence: String) throws {
     var state = try FailoverFixture.console(now: 9_750)

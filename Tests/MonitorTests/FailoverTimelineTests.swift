@@ -291,6 +291,10 @@ func stillSafe() {
         StillSafe(Fixture.recording(now: 9_000)).sentence
             == "Still safe: 3 of 3 is a majority. If one node fails, no replicated queue stops. mail is stored only on warren2."
     )
+    let cut = FaultState(nodes: [], links: [.init(between: ["warren1", "warren2"], isCut: true)])
+    #expect(
+        StillSafe(Fixture.recording(now: 9_000), faults: cut).shortSentence
+            == "Still safe. But a link is cut: if a node fails, replicated queues may stop.")
     var several = StillSafe(Fixture.recording(now: 9_000))
     several.alone += [("invoices", "warren1"), ("audit", "warren3")]
     #expect(several.sentence.hasSuffix("mail, invoices and 1 more of the watched queues have no replica."))

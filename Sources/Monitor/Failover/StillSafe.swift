@@ -1,4 +1,4 @@
-internal import ManagementModel
+public import ManagementModel
 
 /// Whether a majority of the nodes is up, and which queues one more failure would stop.
 public struct StillSafe: Sendable {
@@ -17,15 +17,18 @@ public struct StillSafe: Sendable {
     /// Messages lost so far; nil if nothing counts them.
     public var lost: Int?
     private let countsOnlyProbe: Bool
+    /// Whether two nodes serve that do not reach each other, so that counting nodes proves nothing.
+    private let hasCutLink: Bool
 
     /// Whether the nodes that serve are a majority.
     public var hasMajority: Bool { up * 2 > total }
 
-    /// Evaluates a recording.
-    public init(_ recording: FailoverRecording) {
+    /// Evaluates a recording, and the faults of a broker that can inject them.
+    public init(_ recording: FailoverRecording, faults: FaultState? = nil) {
         total = recording.nodes.count
         let serving = recording.nodes.filter(\.state.isServing).map(\.name)
         up = serving.count
+        hasCutLink = faults?.links.contains { $0.isCut && $0.between.allSatisfy(serving.contains) } ?? false
         stopped = []
         inMinority = recording.queues.filter(\.isInMinority).map(\.id.name)
         next = []
@@ -80,6 +83,8 @@ public struct StillSafe: Sendable {
             sentence += " If one more node fails, " + (next.isEmpty ? "the cluster" : Self.list(next))
             sentence += next.count > 1 ? " stop" : " stops"
             sentence += losses ?? "."
+        } else if hasCutLink {
+            sentence += " But a link is cut: if a node fails, replicated queues may stop."
         } else {
             sentence += " If one node fails, no replicated queue stops."
             if isFull, let first = alone.first {
@@ -103,4 +108,9 @@ public struct StillSafe: Sendable {
         guard names.count > 2 else { return names.joined(separator: " and ") }
         return names.prefix(2).joined(separator: ", ") + " and \(names.count - 2) more of the watched queues"
     }
+}
+
+extension MonitorState {
+    /// What one more failure would stop, by the newest answers.
+    public var stillSafe: StillSafe { StillSafe(recording, faults: faults.value) }
 }

@@ -50,7 +50,7 @@ enum FailoverView {
     static func layout(
         _ state: ConsoleState, _ size: Size, _ timeline: FailoverTimeline, _ queues: Int
     ) -> FailoverLayout {
-        let safe = TextWidth.wrap(StillSafe(state.monitor.recording).shortSentence, size.columns - 2, limit: 2)
+        let safe = TextWidth.wrap(state.monitor.stillSafe.shortSentence, size.columns - 2, limit: 2)
         return FailoverLayout(
             size, nodes: timeline.lanes.count, queues: queues, safe: max(1, safe.count),
             hasBars: timeline.queues.contains(where: \.isMeasured))
@@ -160,7 +160,7 @@ enum FailoverView {
 
     /// Fills a canvas with what is still safe.
     static func drawSafe(_ state: ConsoleState, _ canvas: inout Canvas) {
-        let safe = StillSafe(state.monitor.recording)
+        let safe = state.monitor.stillSafe
         let role: ThemeRole = safe.total > 1 && !safe.hasMajority || !safe.inMinority.isEmpty ? .critical : .text
         let fits = TextWidth.wrap(safe.sentence, canvas.size.columns).count <= canvas.size.rows
         put(fits ? safe.sentence : safe.shortSentence, role, &canvas)

@@ -214,7 +214,7 @@ extension Form {
         let most = HoldStatus.maxMessages
         return Form(
             "Look at the messages of \(queue.name)", verb: "Read",
-            warning: "No consumer gets them until you close the browser or rest for two minutes. " + effect.warning,
+            warning: "No consumer gets them until you close the browser or are idle for two minutes. " + effect.warning,
             fields: [
                 .suggestion("at most", "\(hasConsumers ? 100 : most)")
                     .hint("Up to \(Figures.exact(most)) messages, and \(HoldStatus.maxBytes >> 20) MiB.")

@@ -77,7 +77,7 @@ struct ClusterSnapshot: Hashable, Sendable {
             sentences.append("Data that was not synced to disk is lost. Confirmed messages were synced.")
         }
         if case .link(_, _, .cut) = fault {
-            sentences.append("Clients of either node may lose the queues that the other one leads.")
+            sentences.append("Clients of either node may not reach the queues that the other one leads.")
         }
         if case .link(_, _, .slow) = fault {
             sentences.append("Confirms that need both nodes take \(LinkFault.slowMilliseconds) ms longer each way.")
