@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor, wait
 
 import pytest
 
-from amqp import PATIENCE, frame, method, publish, short_string, table
+from amqp import PATIENCE, Closed, frame, method, publish, short_string, table
 
 LIMIT = 64  # MiB
 MB = 1_000_000
@@ -53,10 +53,13 @@ def test_unfinished_bodies_on_many_channels_keep_to_the_memory_limit(small):
     names = b"\0\0" + short_string("") + short_string("orders") + b"\0"
     client.send(b"".join(
         method((20, 10), b"\0", channel) + method((60, 40), names, channel) + frame(2, channel, header) for channel in channels))
-    with until_not_read(client):
+    # The client must read: the broker drops one that takes too long to answer its `connection.close`.
+    with pytest.raises(Closed, match="506 RESOURCE_ERROR"):
         for channel in channels:
             client.send(frame(3, channel, b"x" * 100_000) * 40)
-    assert small.memory() - before <= 3 * LIMIT
+            assert small.memory() - before <= 3 * LIMIT
+            while client.next(timeout=0.01):
+                pass
 
 
 def test_frames_held_back_behind_unfinished_answers_keep_to_the_memory_limit(small):
