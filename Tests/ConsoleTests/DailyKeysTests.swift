@@ -297,8 +297,23 @@ func pastIsBounded() throws {
         past.record(monitor)
     }
     let times = past.moments.map(\.state.time.components.seconds)
-    #expect(times.count < 399 && past.moments.reduce(0) { $0 + $1.size } <= StateHistory.maxSize)
+    let size = zip(past.moments, [nil] + past.moments).reduce(0) { $0 + $1.0.size(after: $1.1) }
+    #expect(times.count < 399 && (StateHistory.maxSize * 9 / 10...StateHistory.maxSize).contains(size))
     #expect(times.first == 0 && times.suffix(10) == Array(389...398)[...])
+}
+
+@Test("queues that came and went count towards the memory of the past")
+func pastCountsDeletedQueues() throws {
+    var past = StateHistory()
+    var monitor = Fixture.monitor { _ in }
+    for step in 0..<200 {
+        monitor.time = .seconds(step)
+        monitor.overview.sampledAt = monitor.time
+        monitor.queues.value?.items = (0..<100).map { Fixture.stub("job-\(step)-\($0)") }
+        past.record(monitor)
+    }
+    let kept = Set(past.moments.flatMap(\.queues).map(\.shape.queue.id))
+    #expect(kept.count > 1_000 && kept.count * MemoryLayout<QueueFields>.size <= StateHistory.maxSize)
 }
 
 @Test("one step in an open exchange selects its first binding, and x also unbinds in an open queue")

@@ -10,10 +10,14 @@ struct Moment: Sendable {
     /// What the timeline has gained since the moment before.
     var timeline: ClusterTimeline
 
-    /// Its memory in bytes, roughly, if it shares nothing but the shapes of its queues.
-    var size: Int {
+    /// Its memory in bytes, roughly, without the shapes of queues that it shares with the moment before.
+    func size(after earlier: Moment?) -> Int {
+        let shared = Set((earlier?.queues ?? []).map { ObjectIdentifier($0.shape) })
+        let records = queues.reduce(0) { sum, queue in
+            sum + 48 + queue.figures.count * 16 + (shared.contains(ObjectIdentifier(queue.shape)) ? 0 : 2_000)
+        }
         let confirms = timeline.queues.reduce(0) { $0 + $1.confirms.count * 8 }
-        return 4_000 + state.rowCount * 600 + confirms + queues.reduce(0) { $0 + 48 + $1.figures.count * 16 }
+        return 4_000 + state.rowCount * 600 + timeline.events.count * 250 + confirms + records
     }
 }
 
@@ -70,11 +74,13 @@ struct StateHistory: Sendable {
         // Only a file that is being written needs them, and it is at most two moments behind.
         if moments.count > 2 { moments[moments.count - 3].state.signals = [] }
         moments.append(Moment(state: state, queues: queues, timeline: timeline))
-        size += moments[moments.count - 1].size
+        size += size(at: moments.count - 1)
         while size > Self.maxSize, moments.count > 4 { dropOne() }
     }
 
     private var size = 0
+
+    private func size(at place: Int) -> Int { moments[place].size(after: moments[..<place].last) }
 
     /// Drops the moment that leaves the smallest gap for its age. The next one takes over its events.
     private mutating func dropOne() {
@@ -90,10 +96,11 @@ struct StateHistory: Sendable {
             let cost = gap / max(now - time, .seconds(1)) * (isNearEvent ? 100 : 1)
             if cost < least.cost { least = (place, cost) }
         }
+        size -= size(at: least.place) + size(at: least.place + 1)
         let dropped = moments.remove(at: least.place)
-        size -= dropped.size
         moments[least.place].timeline.events = (dropped.timeline.events + moments[least.place].timeline.events).suffix(
             400)
+        size += size(at: least.place)
     }
 
     /// The last moment up to a time, or else the first.
