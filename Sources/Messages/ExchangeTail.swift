@@ -30,7 +30,11 @@ final class ExchangeTail: MessageSource {
         try await inbox.channel.call(QueueDeclare(queue: tail.queue, exclusive: true, arguments: tail.arguments))
         _ = try await tail.inspectQueue(at: endpoint)
         try await inbox.consume(tail.queue, prefetch: UInt16(clamping: order.rate), isStream: false)
-        try await tail.bind(plan)
+        inbox.beforeClosing { [weak tail] in try await tail?.deleteQueue(on: $0) }
+        do { try await tail.bind(plan) } catch {
+            await tail.close()
+            throw error
+        }
         tail.watching.withLock { $0 = Task { await tail.watch(endpoint) } }
         return tail
     }
@@ -62,17 +66,29 @@ final class ExchangeTail: MessageSource {
     /// Changes the queue's bindings to those of a plan.
     private func bind(_ plan: TailPlan) async throws(ClientError) {
         let (old, exchange) = (status.withLock { $0.plan.bindings }, order.exchange.name)
-        try await inbox.channel.call(
-            all: old.subtracting(plan.bindings).map {
-                QueueUnbind(
-                    queue: queue, exchange: exchange, routingKey: $0.key, arguments: FieldTable(json: $0.arguments))
-            })
+        try await unbind(old.subtracting(plan.bindings), on: inbox.channel)
         try await inbox.channel.call(
             all: plan.bindings.subtracting(old).map {
                 QueueBind(
                     queue: queue, exchange: exchange, routingKey: $0.key, arguments: FieldTable(json: $0.arguments))
             })
         status.withLock { $0.plan = plan }
+    }
+
+    private func unbind(_ bindings: Set<TailPlan.Binding>, on channel: ClientChannel) async throws(ClientError) {
+        let exchange = order.exchange.name
+        try await channel.call(
+            all: bindings.map {
+                QueueUnbind(
+                    queue: queue, exchange: exchange, routingKey: $0.key, arguments: FieldTable(json: $0.arguments))
+            })
+    }
+
+    /// RabbitMQ 4.3 nacks the publishes on their way to an exclusive queue that ends with its connection, although the
+    /// other queues have them. It does not for a queue that a client deletes.
+    private func deleteQueue(on channel: ClientChannel) async throws(ClientError) {
+        try await unbind(status.withLock { $0.plan.bindings }, on: channel)
+        try await channel.call(QueueDelete(queue: queue))
     }
 
     // MARK: Watching

@@ -7,6 +7,8 @@ internal import Synchronization
 /// Keeps the deliveries of one consumer until they are taken, and acknowledges them only then. With the consumer's
 /// prefetch, that limits what the broker sends.
 final class Inbox: Sendable {
+    typealias CleanUp = @Sendable (ClientChannel) async throws -> Void
+
     private struct Contents {
         var waiting: [(tag: UInt64, message: ReadMessage)] = []
         var weight = 0
@@ -15,12 +17,15 @@ final class Inbox: Sendable {
         /// When the last acknowledgement is due.
         var dueAt = ContinuousClock.now
         var failure: EndpointError?
+        var cleanUp: CleanUp?
+        var closing: Task<Void, Never>?
     }
 
     /// Large bodies delay the acknowledgements, so that they cannot fill the network.
     private static let bytesPerSecond = 8 << 20
     /// The prefetch is no hard limit: RabbitMQ 3.10 delivers a stream's chunk whole.
     private static let maxWeight = 128 << 20
+    private static let cleanUpTime = Duration.seconds(2)
 
     let channel: ClientChannel
     private let connection: ClientConnection
@@ -32,6 +37,9 @@ final class Inbox: Sendable {
 
     /// How many messages have arrived.
     var received: Int { contents.withLock { $0.received } }
+
+    /// Sets what is done on a new channel before the connection closes, whatever ends the reading.
+    func beforeClosing(_ cleanUp: @escaping CleanUp) { contents.withLock { $0.cleanUp = cleanUp } }
 
     func consume(
         _ queue: String, prefetch: UInt16, isStream: Bool, _ arguments: FieldTable = [:]
@@ -60,14 +68,8 @@ final class Inbox: Sendable {
         if weight > Self.maxWeight { fail("the broker sent more than \(Self.maxWeight >> 20) MiB at once") }
     }
 
-    /// Ends the reading; the first reason counts. The connection closes at once, and a tail's bindings with it.
-    func fail(_ reason: String) {
-        let isFirst = contents.withLock { contents in
-            defer { contents.failure = contents.failure ?? .ended(reason) }
-            return contents.failure == nil
-        }
-        if isFirst { Task { [connection] in await connection.close() } }
-    }
+    /// Ends the reading and closes the connection; the first reason counts.
+    func fail(_ reason: String) { _ = end(with: .ended(reason)) }
 
     /// See ``MessageSource/dequeue(atMost:)``. Each message keeps its place in the prefetch for `hold`.
     func dequeue(atMost count: Int, acknowledgeAfter hold: Duration) throws(EndpointError) -> [ReadMessage] {
@@ -97,9 +99,25 @@ final class Inbox: Sendable {
         if isDue { channel.acknowledge(tag, multiple: true) }
     }
 
-    func close() async {
-        contents.withLock { $0.failure = $0.failure ?? .cancelled }
-        await connection.close()
+    func close() async { await end(with: .cancelled)?.value }
+
+    /// Returns the task that closes the connection.
+    private func end(with failure: EndpointError) -> Task<Void, Never>? {
+        contents.withLock { contents in
+            guard contents.failure == nil else { return contents.closing }
+            contents.failure = failure
+            contents.closing = Task { [connection, cleanUp = contents.cleanUp] in
+                let limit = Task {
+                    try? await Task.sleep(for: Self.cleanUpTime)
+                    await connection.close()
+                }
+                // If this fails, the broker cleans up when the connection ends.
+                try? await cleanUp?(connection.openChannel())
+                limit.cancel()
+                await limit.value
+            }
+            return contents.closing
+        }
     }
 }
 

@@ -17,7 +17,7 @@ struct TailTests {
     /// A mandatory publisher with confirms.
     private final class Publisher: Sendable {
         let channel: ClientChannel
-        let answers = Mutex((sent: UInt64(0), confirmed: Set<UInt64>(), nacks: 0, returned: 0))
+        let answers = Mutex((sent: UInt64(0), waiting: Set<UInt64>(), nacks: 0, returned: 0))
 
         init(_ connection: ClientConnection) async throws {
             channel = try await connection.openChannel()
@@ -25,7 +25,7 @@ struct TailTests {
                 channel.onReturn = { [weak self] _ in self?.answers.withLock { $0.returned += 1 } }
                 channel.onConfirm = { [weak self] tag, isMultiple, isAck in
                     self?.answers.withLock {
-                        $0.confirmed.formUnion((isMultiple ? 1 : tag)...tag)
+                        $0.waiting = $0.waiting.filter { isMultiple ? $0 > tag : $0 != tag }
                         if !isAck { $0.nacks += 1 }
                     }
                 }
@@ -35,11 +35,14 @@ struct TailTests {
 
         func publish(_ bodies: [String], to exchange: String, key: String) async throws {
             let template = PublishTemplate(exchange: exchange, routingKey: key, mandatory: true)
-            answers.withLock { $0.sent += UInt64(bodies.count) }
+            answers.withLock {
+                $0.waiting.formUnion($0.sent + 1...$0.sent + UInt64(bodies.count))
+                $0.sent += UInt64(bodies.count)
+            }
             channel.onLoop { channel in
                 for body in bodies { Array(body.utf8).withUnsafeBytes { channel.publish(template, body: $0) } }
             }
-            try await eventually("the confirms") { answers.withLock { $0.confirmed.count == $0.sent ? true : nil } }
+            try await eventually("the confirms") { answers.withLock { $0.waiting.isEmpty ? true : nil } }
         }
 
         func ready(_ queue: String) async throws -> UInt32? {
@@ -60,6 +63,7 @@ struct TailTests {
         let publisher = try await Publisher(connection)
         try await tail(headless, publisher)
         try await readStream(headless, publisher)
+        try await endTails(on: broker, connection, headless.client.endpoint)
         // Reading a classic queue as a stream would delete its messages.
         await #expect(throws: EndpointError.notBegun("reading", reason: "real is not a stream")) {
             try await mover.begin(
@@ -105,6 +109,44 @@ struct TailTests {
         await headless.press([.escape])
         try await eventually("the end of the temporary queue") {
             try await endpoint.everyQueue(vhost: "/").map(\.name).sorted() == ["dead", "real"] ? true : nil
+        }
+    }
+
+    /// RabbitMQ 4.3.6 nacks publishes if a bound exclusive queue ends with its connection.
+    private func endTails(on broker: TestBroker, _ connection: ClientConnection, _ endpoint: any Inspecting)
+        async throws
+    {
+        let terminal = try await TmuxSession([Repository.warren, try #require(broker.managementURL)])
+        try await terminal.wait(forText: " live")
+        let channel = try await connection.openChannel()
+        let nacks = Atomic(0)
+        try await channel.call(QueueBind(queue: "real", exchange: "amq.direct"))
+        try await channel.call(ConfirmSelect())
+        // Each answer is followed by as many publishes, so that some are always on their way.
+        channel.onLoop { channel in
+            let template = PublishTemplate(exchange: "amq.direct", routingKey: "")
+            var sent: UInt64 = 0
+            channel.onConfirm = { [weak channel] tag, _, isAck in
+                if !isAck { nacks.add(1, ordering: .relaxed) }
+                while sent < tag + 20 {
+                    Array("busy".utf8).withUnsafeBytes { channel?.publish(template, body: $0) }
+                    sent += 1
+                }
+            }
+            channel.onConfirm?(0, false, true)
+        }
+        for key in ["Escape", "q"] {
+            try terminal.type(":tail amq.direct")
+            try terminal.press("Enter")
+            try await terminal.wait(forText: "unroutable")
+            try await terminal.confirm("Tail")
+            try await terminal.wait(forText: "busy")
+            try terminal.press(key)
+            try await eventually("the end of the temporary queue") {
+                try await endpoint.everyQueue(vhost: "/").contains { $0.exclusive == true } ? nil : true
+            }
+            let count = nacks.exchange(0, ordering: .relaxed)
+            #expect(count == 0, "nacks after \(key)")
         }
     }
 

@@ -82,14 +82,14 @@ final class ConsoleLoop {
         shown.state.others = OtherBrokers(hidden.map(\.state))
     }
 
-    /// Waits a short time for running changes, so that their results are logged.
+    /// Waits a short time for running changes, so that their results are logged, and for the end of a tail.
     private func finish() {
         let all = [shown] + hidden
         shown.state.opening = nil
         for broker in all { broker.session.stop(&broker.state) }
         let hasJob = all.contains { $0.state.activities.contains { !$0.stopsOnSwitch } }
         let deadline = ContinuousClock.now + (hasJob ? Self.jobWait : Self.changeWait)
-        while all.contains(where: { $0.session.pendingChanges > 0 }), .now < deadline {
+        while all.contains(where: { $0.session.pendingChanges > 0 || $0.session.workers.isBusy }), .now < deadline {
             draw()
             _ = screen.events(timeout: max(.zero, deadline - .now))
             receiveAnswers()

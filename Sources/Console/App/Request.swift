@@ -22,9 +22,14 @@ protocol Worker: Sendable {
     func refresh()
     /// Ends the tasks for good.
     func close()
+    /// Whether it has something on the broker that it must remove before the process ends. It posts an event afterwards.
+    var isBusy: Bool { get }
 }
 
-extension Worker { func refresh() {} }
+extension Worker {
+    func refresh() {}
+    var isBusy: Bool { false }
+}
 
 /// The workers on one broker: one of each type, made at its first use.
 final class Workers: Sendable {
@@ -39,6 +44,8 @@ final class Workers: Sendable {
             return worker
         }
     }
+
+    var isBusy: Bool { contents.withLock { $0.all }.contains { $0.isBusy } }
 
     func refresh() { for worker in contents.withLock({ $0.all }) { worker.refresh() } }
 

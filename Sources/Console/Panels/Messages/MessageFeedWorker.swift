@@ -53,6 +53,7 @@ final class MessageFeedWorker: Worker {
 
     private struct Contents {
         var running: Running?
+        var openSources = 0
         /// Readings with tickets up to this number must not begin any more.
         var stopped = 0
         /// The reading whose next messages the console waits for.
@@ -75,8 +76,10 @@ final class MessageFeedWorker: Worker {
     /// The mover has the AMQP addresses; it reads messages too if it is a ``MessageReading``.
     init(_ context: BrokerServices) { (reader, post) = (context.mover as? any MessageReading, context.post) }
 
-    /// Ends the running reading, and lets no other begin. A tail's queue goes with its connection.
+    /// Ends the running reading, and lets no other begin.
     func close() { stop(upTo: .max) }
+
+    var isBusy: Bool { contents.withLock { $0.openSources > 0 } }
 
     func follow(_ command: ReadCommand, at endpoint: any Inspecting) {
         switch command {
@@ -101,6 +104,7 @@ final class MessageFeedWorker: Worker {
         let source = try await open(order, at: endpoint)
         let isWanted = contents.withLock { contents in
             guard ticket.number > contents.stopped else { return false }
+            contents.openSources += 1
             contents.running = Running(ticket: ticket, source: source, task: Task { await run(source, ticket) })
             return true
         }
@@ -170,6 +174,8 @@ final class MessageFeedWorker: Worker {
             post(.read(.ended(ticket, reason: error.message)))
         }
         await source.close()
+        contents.withLock { $0.openSources -= 1 }
+        post(.tick)
     }
 
     private func firstOffset(of stream: QueueID, at endpoint: any Inspecting) async -> Result<Int?, EndpointError> {
