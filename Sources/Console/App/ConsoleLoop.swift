@@ -91,7 +91,10 @@ final class ConsoleLoop {
         let deadline = ContinuousClock.now + (hasJob ? Self.jobWait : Self.changeWait)
         while all.contains(where: { $0.session.pendingChanges > 0 || $0.session.workers.isBusy }), .now < deadline {
             draw()
-            _ = screen.events(timeout: max(.zero, deadline - .now))
+            // A terminal that has gone says so at once, each time.
+            if screen.events(timeout: max(.zero, deadline - .now)).contains(.terminate(signal: SIGHUP)) {
+                Thread.sleep(forTimeInterval: 0.05)
+            }
             receiveAnswers()
         }
         for broker in all { broker.session.save(&broker.state, isLast: true) }
