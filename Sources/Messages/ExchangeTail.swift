@@ -11,6 +11,7 @@ final class ExchangeTail: MessageSource {
     private static let backlogBytes: Int64 = 32 << 20
     /// The queue's length is read every second. Bindings and statistics are read at every fifth time.
     private static let looksPerReading = 5
+    private static let unbindTime = Duration.milliseconds(500)
 
     private let order: TailOrder
     private let queue = TailOrder.queuePrefix + String(UInt64.random(in: .min ... .max), radix: 16)
@@ -31,7 +32,13 @@ final class ExchangeTail: MessageSource {
         _ = try await tail.inspectQueue(at: endpoint)
         try await inbox.consume(tail.queue, prefetch: UInt16(clamping: order.rate), isStream: false)
         inbox.beforeClosing { [weak tail] in try await tail?.deleteQueue(on: $0) }
-        do { try await tail.bind(plan) } catch {
+        do {
+            try await withTaskCancellationHandler {
+                try await tail.bind(plan)
+            } onCancel: {
+                inbox.fail("the tail was stopped")
+            }
+        } catch {
             await tail.close()
             throw error
         }
@@ -85,9 +92,13 @@ final class ExchangeTail: MessageSource {
     }
 
     /// RabbitMQ 4.3 nacks the publishes on their way to an exclusive queue that ends with its connection, although the
-    /// other queues have them. It does not for a queue that a client deletes.
+    /// other queues have them. Deleting the queue makes that rare, and unbinding it first avoids it. But a thousand
+    /// bindings would take longer than a console waits at its end.
     private func deleteQueue(on channel: ClientChannel) async throws(ClientError) {
-        try await unbind(status.withLock { $0.plan.bindings }, on: channel)
+        let deadline = ContinuousClock.now + Self.unbindTime
+        for binding in status.withLock({ $0.plan.bindings }) where .now < deadline {
+            try await unbind([binding], on: channel)
+        }
         try await channel.call(QueueDelete(queue: queue))
     }
 

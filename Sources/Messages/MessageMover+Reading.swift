@@ -58,6 +58,7 @@ extension MessageMover: MessageReading {
                 return try await begin(opened)
             } catch {
                 await connection?.close()
+                if Task.isCancelled { throw .cancelled }
                 if let refusal = EndpointError(ending: what, error) { throw refusal }
                 failure = .notBegun(what, reason: "\(error); --amqp names another address")
             }

@@ -264,7 +264,12 @@ private struct Walk {
             try await headless.wait(for: "a third member") { ($0.targetRow?.queue.members ?? []).count == 3 }
         case .removeReplica:
             try await headless.wait(for: "two members") { ($0.targetRow?.queue.members ?? []).count == 2 }
-        case .tail: await headless.press([.escape])
+        case .tail:
+            await headless.press([.escape])
+            // A RabbitMQ 4.3 that is too busy to delete the queue in time may nack the next publish.
+            try await eventually("the end of the tail's queue") { [endpoint = headless.client.endpoint] in
+                try await endpoint.everyQueue(vhost: "/").contains { $0.exclusive == true } ? nil : true
+            }
         case .faultMenu:
             try await headless.wait(for: "a node that is down") { !$0.monitor.clusterNodes.allSatisfy(\.isServing) }
         case .restartNode:

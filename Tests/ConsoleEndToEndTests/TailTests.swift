@@ -63,6 +63,7 @@ struct TailTests {
         let publisher = try await Publisher(connection)
         try await tail(headless, publisher)
         try await readStream(headless, publisher)
+        try await stopWhileBeginning(headless.client)
         try await endTails(on: broker, connection, headless.client.endpoint)
         // Reading a classic queue as a stream would delete its messages.
         await #expect(throws: EndpointError.notBegun("reading", reason: "real is not a stream")) {
@@ -148,6 +149,27 @@ struct TailTests {
             let count = nacks.exchange(0, ordering: .relaxed)
             #expect(count == 0, "nacks after \(key)")
         }
+    }
+
+    /// A stop interrupts a tail that is slow to begin, and is no failure.
+    private func stopWhileBeginning(_ client: PollingClient) async throws {
+        let (asked, ask) = AsyncStream<Void>.makeStream()
+        let mover = MessageMover { () async throws(EndpointError) in
+            ask.finish()
+            await #expect(throws: CancellationError.self) { try await Task.sleep(for: .seconds(90)) }
+            throw .cancelled
+        }
+        let worker = MessageFeedWorker(
+            BrokerServices(endpoint: client.endpoint, monitor: client, mover: mover, post: { _ in }))
+        let order = TailOrder(exchange: ObjectID(vhost: "/", name: "amq.fanout"))
+        let beginning = Task {
+            defer { ask.finish() }
+            try await worker.begin(.tail(order), Ticket(number: 1), at: client.endpoint)
+        }
+        for await _ in asked {}
+        worker.close()
+        try await beginning.value
+        #expect(!worker.isBusy)
     }
 
     private func readStream(_ headless: HeadlessConsole, _ publisher: Publisher) async throws {

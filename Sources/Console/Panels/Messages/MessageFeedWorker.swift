@@ -52,6 +52,7 @@ final class MessageFeedWorker: Worker {
     }
 
     private struct Contents {
+        var opening: (ticket: Ticket, task: Task<Result<any MessageSource, EndpointError>, Never>)?
         var running: Running?
         var openSources = 0
         /// Readings with tickets up to this number must not begin any more.
@@ -101,7 +102,16 @@ final class MessageFeedWorker: Worker {
         stop(upTo: ticket.number - 1)
         // Messages that were held must be back before their queue is read again.
         await contents.withLock { $0.running }.flatMap { $0.ticket.number < ticket.number ? $0 : nil }?.task.value
-        let source = try await open(order, at: endpoint)
+        // A task, so that a stop interrupts it: a tail may need seconds for its bindings.
+        let opening = Task { () -> Result<any MessageSource, EndpointError> in
+            do throws(EndpointError) { return .success(try await open(order, at: endpoint)) } catch {
+                return .failure(error)
+            }
+        }
+        contents.withLock { if ticket.number > $0.stopped { $0.opening = (ticket, opening) } else { opening.cancel() } }
+        let opened = await opening.value
+        if case .failure = opened, opening.isCancelled { return }
+        let source = try opened.get()
         let isWanted = contents.withLock { contents in
             guard ticket.number > contents.stopped else { return false }
             contents.openSources += 1
@@ -146,6 +156,7 @@ final class MessageFeedWorker: Worker {
     private func stop(upTo number: Int) {
         contents.withLock { contents in
             contents.stopped = max(contents.stopped, number)
+            if let opening = contents.opening, opening.ticket.number <= number { opening.task.cancel() }
             if let running = contents.running, running.ticket.number <= number { running.task.cancel() }
         }
     }
