@@ -16,14 +16,17 @@ public struct ClusterMemberAccess: Sendable {
     public let loop: any NodeLoop
     /// Whether it runs and answers.
     public let isReachable: Bool
+    /// Whether it is reachable, and its metadata has caught up since its start.
+    public let knowsObjects: Bool
     /// Where clients connect; empty while the node's port is closed.
     public let listeners: [Listener]
 
     /// Describes a node's current state.
-    public init(name: String, loop: any NodeLoop, isReachable: Bool, listeners: [Listener]) {
+    public init(name: String, loop: any NodeLoop, isReachable: Bool, knowsObjects: Bool, listeners: [Listener]) {
         self.name = name
         self.loop = loop
         self.isReachable = isReachable
+        self.knowsObjects = knowsObjects
         self.listeners = listeners
     }
 }

@@ -2,18 +2,20 @@ internal import ManagementModel
 
 /// Combines the answers of several nodes into one.
 extension EmbeddedEndpoint {
-    /// Asks all reachable nodes in parallel, or the single node. Returns the answers in the order of the nodes; a node
-    /// that stops meanwhile is left out.
+    /// Asks all nodes that know the cluster's objects in parallel, or the single node. Returns the answers in the order
+    /// of the nodes; a node that stops meanwhile is left out. Only questions about the nodes themselves go to those that
+    /// are starting too.
     func askAll<Value: Sendable>(
+        evenStarting: Bool = false,
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
     ) async throws(EndpointError) -> [Value] {
         guard let cluster else { return [try await ask(nil, work)] }
         let all = cluster.members
-        // If the endpoint's own node has stopped, say so; the other nodes' answers would hide it.
-        if let own = all.first(where: { $0.name == address }), !own.isReachable {
-            throw .unreachable(address, reason: "the node has stopped")
+        let members = all.filter { evenStarting ? $0.isReachable : $0.knowsObjects }
+        // If the endpoint's own node cannot answer, say so; the other nodes' answers would hide it.
+        if let own = all.first(where: { $0.name == address }), !members.contains(where: { $0.name == address }) {
+            throw own.isReachable ? starting : stopped
         }
-        let members = all.filter(\.isReachable)
         let answers = await withTaskGroup(of: (Int, Value?).self) { group in
             for (place, member) in members.enumerated() {
                 group.addTask { (place, await member.loop.ask(work)) }
@@ -22,13 +24,27 @@ extension EmbeddedEndpoint {
             for await (place, answer) in group { answers[place] = answer }
             return answers.compactMap { $0 }
         }
-        if answers.isEmpty { throw .unreachable(address, reason: "no node runs") }
-        return answers
+        guard answers.isEmpty else { return answers }
+        throw cluster.members.contains(where: \.isReachable) ? starting : .unreachable(address, reason: "no node runs")
     }
 
-    /// The loop of the node with this name; nil if the node is not reachable.
+    /// Asks all nodes about objects. Which ones exist is said by `known`: the answer of the endpoint's own node, or else of
+    /// the node with the newest metadata. A node in a minority may have missed changes.
+    func askAboutObjects<Value: Sendable>(
+        _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value) -> Void) -> Void
+    ) async throws(EndpointError) -> (known: Value, all: [Value], nodes: [String]) {
+        let answers: [(node: String, index: UInt64, value: Value)] = try await askAll { node, reply in
+            let (name, index) = (node.configuration.name, node.topology.index)
+            work(node) { reply((name, index, $0)) }
+        }
+        guard let known = answers.first(where: { $0.node == address }) ?? answers.max(by: { $0.index < $1.index })
+        else { throw stopped }
+        return (known.value, answers.map(\.value), answers.map(\.node))
+    }
+
+    /// The loop of the node with this name; nil if the node is not reachable, or is starting.
     func reachableLoop(of name: String) -> (any NodeLoop)? {
-        cluster?.members.first { $0.name == name && $0.isReachable }?.loop
+        cluster?.members.first { $0.name == name && $0.knowsObjects }?.loop
     }
 
     /// The loop of a queue's home node or leader; nil without a cluster or a known leader.
@@ -81,7 +97,7 @@ extension EmbeddedEndpoint {
 
     /// All nodes; a node that is down has only its name.
     func nodes(of cluster: any ClusterAccess) async throws(EndpointError) -> [NodeInfo] {
-        let answers: [(info: NodeInfo, hears: [String])] = try await askAll { node, reply in
+        let answers: [(info: NodeInfo, hears: [String])] = try await askAll(evenStarting: true) { node, reply in
             reply((node.nodeInfo(), node.namesOfPeersUp))
         }
         let running = answers.map(\.info.name)
@@ -99,22 +115,17 @@ extension EmbeddedEndpoint {
 
     // MARK: Sums
 
-    /// The overview of the endpoint's own node, or else of the first, plus the counts of the others.
-    func combined(_ parts: [Overview]) -> Overview {
-        guard let cluster, var whole = parts.first(where: { $0.node == address }) ?? parts.first else {
-            var alone = parts.first ?? Overview()
-            alone.listeners = listeners
-            return alone
-        }
-        let others = parts.filter { $0.node != whole.node }
-        for part in others {
+    /// The overview of one node with all listeners, plus the counts of the other nodes among `parts`.
+    func combined(_ known: Overview, _ parts: [Overview]) -> Overview {
+        var whole = known
+        for part in parts where part.node != known.node {
             whole.queueTotals = whole.queueTotals.adding(part.queueTotals)
             whole.messageStats = whole.messageStats.adding(part.messageStats)
             whole.objectTotals.connections = Self.sum(whole.objectTotals.connections, part.objectTotals.connections)
             whole.objectTotals.channels = Self.sum(whole.objectTotals.channels, part.objectTotals.channels)
             whole.objectTotals.consumers = Self.sum(whole.objectTotals.consumers, part.objectTotals.consumers)
         }
-        whole.listeners = cluster.members.flatMap(\.listeners)
+        whole.listeners = cluster?.members.flatMap(\.listeners) ?? listeners
         return whole
     }
 
@@ -123,35 +134,28 @@ extension EmbeddedEndpoint {
         return one + other
     }
 
-    /// The exchanges, which are the same on all nodes, with their message counts summed over the nodes.
-    static func combined(_ lists: [[ExchangeInfo]]) -> [ExchangeInfo] {
-        guard lists.count > 1, let first = lists.first else { return lists.first ?? [] }
-        var sums: [ObjectID: (Measured?, Measured?)] = [:]
-        for exchange in lists.dropFirst().joined() {
-            let sum = sums[exchange.id] ?? (nil, nil)
-            sums[exchange.id] = (
-                Measured.sum(sum.0, exchange.publishIn), Measured.sum(sum.1, exchange.publishOut)
-            )
-        }
-        return first.map { exchange in
-            guard let sum = sums[exchange.id] else { return exchange }
+    /// The known exchanges, with their message counts summed over the lists of all nodes.
+    static func combined(_ known: [ExchangeInfo], _ lists: [[ExchangeInfo]]) -> [ExchangeInfo] {
+        guard lists.count > 1 else { return known }
+        let parts = Dictionary(grouping: lists.joined(), by: \.id)
+        return known.map { exchange in
             var exchange = exchange
-            exchange.publishIn = Measured.sum(exchange.publishIn, sum.0)
-            exchange.publishOut = Measured.sum(exchange.publishOut, sum.1)
+            let parts = parts[exchange.id] ?? []
+            exchange.publishIn = parts.map(\.publishIn).reduce(nil, Measured.sum)
+            exchange.publishOut = parts.map(\.publishOut).reduce(nil, Measured.sum)
             return exchange
         }
     }
 
-    /// The vhosts, with their message counts summed over the nodes.
-    static func combined(_ lists: [[VhostInfo]]) -> [VhostInfo] {
-        guard lists.count > 1, let first = lists.first else { return lists.first ?? [] }
-        return first.map { vhost in
+    /// The known vhosts, with their message counts summed over the lists of all nodes.
+    static func combined(_ known: [VhostInfo], _ lists: [[VhostInfo]]) -> [VhostInfo] {
+        guard lists.count > 1 else { return known }
+        return known.map { vhost in
             var vhost = vhost
-            for other in lists.dropFirst().joined() where other.name === vhost.name {
-                vhost.messages = sum(vhost.messages, other.messages)
-                vhost.messagesReady = sum(vhost.messagesReady, other.messagesReady)
-                vhost.messagesUnacknowledged = sum(vhost.messagesUnacknowledged, other.messagesUnacknowledged)
-            }
+            let parts = lists.joined().filter { $0.name === vhost.name }
+            vhost.messages = parts.map(\.messages).reduce(nil, sum)
+            vhost.messagesReady = parts.map(\.messagesReady).reduce(nil, sum)
+            vhost.messagesUnacknowledged = parts.map(\.messagesUnacknowledged).reduce(nil, sum)
             return vhost
         }
     }

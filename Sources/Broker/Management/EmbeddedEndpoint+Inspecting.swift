@@ -6,13 +6,13 @@ extension EmbeddedEndpoint {
     /// One page of the exchanges, by vhost and name.
     /// - Throws: `unreachable` if the node has stopped.
     public func exchanges(_ request: ListRequest) async throws(EndpointError) -> Page<ExchangeInfo> {
-        let lists: [[ExchangeInfo]] = try await askAll { node, reply in
+        let (known, lists, _) = try await askAboutObjects { node, reply in
             reply(
                 node.topology.sortedVirtualHosts.filter { sees(contentsOf: $0.name) }.flatMap { host in
                     host.sortedExchanges.map { node.info(of: $0, in: host) }
                 })
         }
-        return request.page(of: Self.combined(lists), name: \.name, vhost: \.vhost)
+        return request.page(of: Self.combined(known, lists), name: \.name, vhost: \.vhost)
     }
 
     /// The bindings of a queue or an exchange, the default exchange's first; or all bindings of a vhost, by exchange.
@@ -107,7 +107,7 @@ extension EmbeddedEndpoint {
     /// The vhosts, by name.
     /// - Throws: `unreachable` if the node has stopped.
     public func vhosts() async throws(EndpointError) -> [VhostInfo] {
-        let lists: [[VhostInfo]] = try await askAll { node, reply in
+        let (known, lists, _) = try await askAboutObjects { node, reply in
             var sums = NameTable<QueueSums>()
             node.visitQueues(
                 { sums[$0.virtualHost.name, default: QueueSums()].add($0) },
@@ -128,7 +128,7 @@ extension EmbeddedEndpoint {
                         })
                 })
         }
-        return Self.combined(lists).filter { account?.sees(vhost: $0.name) ?? true }
+        return Self.combined(known, lists).filter { account?.sees(vhost: $0.name) ?? true }
     }
 }
 

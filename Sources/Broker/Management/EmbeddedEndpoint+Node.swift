@@ -5,7 +5,7 @@ extension EmbeddedEndpoint: NodeInspecting {
     /// Whether the node takes clients.
     /// - Throws: `unreachable` if the node has stopped.
     public func condition() async throws(EndpointError) -> NodeCondition {
-        try await ask { node, reply in
+        try await ask(evenStarting: true) { node, reply in
             reply(
                 NodeCondition(
                     name: node.configuration.name, isServing: node.isServing && node.storageFailure == nil,
@@ -17,7 +17,7 @@ extension EmbeddedEndpoint: NodeInspecting {
     /// The node's figures. Queues and clients are read in slices.
     /// - Throws: `unreachable` if the node has stopped.
     public func figures(ofQueues: Bool, ofClients: Bool) async throws(EndpointError) -> NodeFigures {
-        var figures: NodeFigures = try await ask { node, reply in
+        var figures: NodeFigures = try await ask(evenStarting: true) { node, reply in
             var figures = NodeFigures(overview: node.overview(QueueSums()), node: node.nodeInfo())
             figures.overview.queueTotals = QueueTotals()
             (figures.overview.objectTotals.queues, figures.overview.objectTotals.consumers) = (nil, nil)
@@ -26,13 +26,13 @@ extension EmbeddedEndpoint: NodeInspecting {
             figures.queues.reserveCapacity(node.topology.queues.slots.count)
             node.visitQueues({ node.add($0, to: &figures) }, finished: { reply(figures) })
         }
-        figures.overview = combined([figures.overview])
+        figures.overview = combined(figures.overview, [])
         guard ofClients else { return figures }
-        figures.connections = try await ask { node, reply in
+        figures.connections = try await ask(evenStarting: true) { node, reply in
             var infos: [ConnectionInfo] = []
             node.visitConnections({ infos.append(node.info(of: $0)) }, finished: { reply(infos) })
         }
-        figures.channels = try await ask { node, reply in
+        figures.channels = try await ask(evenStarting: true) { node, reply in
             var infos: [ChannelInfo] = []
             node.visitChannels({ infos.append(node.info(of: $0, withConsumers: false)) }, finished: { reply(infos) })
         }

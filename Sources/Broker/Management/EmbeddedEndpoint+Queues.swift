@@ -36,31 +36,28 @@ extension EmbeddedEndpoint {
         perSlice: Int, up: [String]? = nil, of queues: @escaping @Sendable (Node) -> Queues,
         _ describe: @escaping @Sendable (Node, Queue, _ up: [String]) -> Value
     ) async throws(EndpointError) -> [QueueRow<Value>] {
-        let up = up ?? cluster?.members.filter(\.isReachable).map(\.name) ?? []
-        let lists: [(name: String, newest: UInt64, rows: [QueueRow<Value>])] = try await askAll { node, reply in
-            let (queues, newest) = (queues(node), node.topology.index)
+        let up = up ?? cluster?.members.filter(\.knowsObjects).map(\.name) ?? []
+        let (known, lists, nodes) = try await askAboutObjects {
+            (node, reply: @escaping @Sendable ([QueueRow<Value>]) -> Void) in
+            let queues = queues(node)
             var rows: [QueueRow<Value>] = []
             rows.reserveCapacity(queues.count)
             node.visit(
                 queues, perSlice: perSlice,
                 { rows.append(QueueRow(id: $0.id, knowledge: node.knowledge(of: $0), value: describe(node, $0, up))) },
-                finished: { reply((node.configuration.name, newest, rows)) })
+                finished: { reply(rows) })
         }
-        let answered = up.filter { name in lists.contains { $0.name == name } }
+        let answered = up.filter(nodes.contains)
         guard answered == up else {
             // A node has stopped meanwhile: its queues must be described as down.
             return try await rows(perSlice: perSlice, up: answered, of: queues, describe)
         }
-        // Which queues exist is said by the endpoint's own node, or else by the node with the newest metadata.
-        guard let known = lists.first(where: { $0.name == address }) ?? lists.max(by: { $0.newest < $1.newest }) else {
-            return []
-        }
-        guard lists.count > 1 else { return known.rows }
-        var best = known.rows
+        guard lists.count > 1 else { return known }
+        var best = known
         let positions = Dictionary(zip(best.lazy.map(\.id), best.indices)) { first, _ in first }
         // Of nodes that know equally much the first counts, as in `quorumQueue`.
         for list in lists.reversed() {
-            for row in list.rows where row.knowledge > .nothing {
+            for row in list where row.knowledge > .nothing {
                 if let position = positions[row.id], best[position].knowledge <= row.knowledge { best[position] = row }
             }
         }

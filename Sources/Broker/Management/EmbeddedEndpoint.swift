@@ -4,7 +4,8 @@ public import ManagementModel
 /// The management endpoint of a node in this process: the same calls as for a remote broker, without a socket.
 ///
 /// A listing is collected on the node's loop in slices; sorting and paging happen here. In a cluster the endpoint asks
-/// all nodes in parallel for their part, and sends a change to the node that can carry it out.
+/// all nodes in parallel for their part, and sends a change to the node that can carry it out. A node that has not caught
+/// up since its start counts as stopped, except in the list of nodes and in its own condition and figures.
 public struct EmbeddedEndpoint: Inspecting, Administering {
     let loop: any NodeLoop
     /// The node's cluster; nil for a single node.
@@ -42,13 +43,13 @@ public struct EmbeddedEndpoint: Inspecting, Administering {
     /// The broker at a glance.
     /// - Throws: `unreachable` if the node has stopped.
     public func overview() async throws(EndpointError) -> Overview {
-        let parts: [Overview] = try await askAll { node, reply in
+        let (known, parts, _) = try await askAboutObjects { node, reply in
             var totals = QueueSums()
             node.visitQueues(
                 { if account?.sees(vhost: $0.virtualHost.name) ?? true { totals.add($0) } },
                 finished: { reply(node.overview(totals)) })
         }
-        return limited(combined(parts))
+        return limited(combined(known, parts))
     }
 
     /// The single node, or all nodes of the cluster.
@@ -127,16 +128,22 @@ public struct EmbeddedEndpoint: Inspecting, Administering {
 
     // MARK: Asking a node's loop
 
-    /// Asks a node; the endpoint's own, unless another is named.
+    /// Asks a node; the endpoint's own, unless another is named. A node that is starting answers only about itself: until
+    /// it has caught up it knows no objects, or only old ones.
     func ask<Value: Sendable>(
-        _ other: (any NodeLoop)? = nil,
+        _ other: (any NodeLoop)? = nil, evenStarting: Bool = false,
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
     ) async throws(EndpointError) -> Value {
-        guard let value = await (other ?? loop).ask(work) else {
-            throw .unreachable(address, reason: "the node has stopped")
+        let answer: Result<Value, EndpointError>? = await (other ?? loop).ask { node, reply in
+            guard evenStarting || node.cluster?.hasServed != false else { return reply(.failure(starting)) }
+            work(node) { reply($0.map(Result.success)) }
         }
-        return value
+        guard let answer else { throw stopped }
+        return try answer.get()
     }
+
+    var stopped: EndpointError { .unreachable(address, reason: "the node has stopped") }
+    var starting: EndpointError { .unreachable(address, reason: "the node is starting, and waits for a majority") }
 
     /// Carries out a request about `resource`; returns the number of removed messages after a purge or a deletion.
     func carryOut(

@@ -17,11 +17,15 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
         /// Whether a dead node was shut down in order.
         var wasStopped = false
         var isServing = false
+        /// Whether it has served since its start.
+        var hasServed = false
         var isInMinority = false
         /// Whether all its AMQP ports are open.
         var isListening = false
         /// Why one of its ports could not be opened.
         var listenFailure: ListenError?
+
+        var knowsObjects: Bool { phase == .running && hasServed }
     }
 
     let number: UInt32
@@ -138,6 +142,7 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
         if isServing != before.isServing { listen(for: isServing ? driver : nil) }
         update {
             $0.isServing = isServing
+            $0.hasServed = $0.hasServed || isServing
             $0.isInMinority = isInMinority
         }
     }

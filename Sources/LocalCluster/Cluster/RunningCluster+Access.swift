@@ -9,7 +9,7 @@ extension RunningCluster: ClusterAccess {
         nodes.map { node in
             let state = node.state
             return ClusterMemberAccess(
-                name: node.name, loop: node, isReachable: state.phase == .running,
+                name: node.name, loop: node, isReachable: state.phase == .running, knowsObjects: state.knowsObjects,
                 listeners: state.isListening
                     ? node.ports.map {
                         Listener(

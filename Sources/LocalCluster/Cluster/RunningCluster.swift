@@ -260,12 +260,13 @@ public final class RunningCluster: Sendable {
     private static let maxTornBytes = 8192
 }
 
-/// The loop of a node that can answer: one that serves, or else one that runs.
+/// The loop of a node that can answer: one that serves, or else one that has served, or else one that runs.
 struct AnyNodeLoop: NodeLoop {
     let nodes: [ClusterNode]
 
     private var best: ClusterNode? {
-        nodes.first { $0.state.phase == .running && $0.state.isServing } ?? nodes.first { $0.state.phase == .running }
+        nodes.first { $0.state.phase == .running && $0.state.isServing } ?? nodes.first(where: \.state.knowsObjects)
+            ?? nodes.first { $0.state.phase == .running }
     }
 
     func perform(_ work: @escaping @Sendable (Node?) -> Void) {

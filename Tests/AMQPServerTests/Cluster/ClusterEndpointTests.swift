@@ -39,6 +39,52 @@ extension OneAtATime {
             }
         }
 
+        @Test("a node that has started without a majority does not say that there are no queues")
+        func startingAlone() async throws {
+            try await withCluster { cluster in
+                try await cluster.fill("q", with: 5, on: 1)
+                for number in 1...3 { try await cluster.inject(.crash, number) }
+                try await cluster.inject(.restart, 1)
+                for endpoint in [cluster.endpoint(of: 1), cluster.endpoint] {
+                    let starting = EndpointError.unreachable(
+                        endpoint.address, reason: "the node is starting, and waits for a majority")
+                    await #expect(throws: starting) { try await endpoint.everyQueue(vhost: nil) }
+                    await #expect(throws: starting) { try await endpoint.queue(vhost: "/", name: "q") }
+                    await #expect(throws: starting) { try await endpoint.overview() }
+                    await #expect(throws: starting) { try await endpoint.policies(vhost: nil) }
+                    await #expect(throws: starting) { try await endpoint.definitions(vhost: nil) }
+                    #expect(try await endpoint.nodes().map(\.running) == [true, false, false])
+                    #expect(try await !endpoint.condition().isServing)
+                }
+                try await cluster.inject(.restart, 2)
+                let queues = try await eventually("an answer") { try? await cluster.endpoint.everyQueue(vhost: nil) }
+                #expect(queues.map(\.name) == ["q"])
+            }
+        }
+
+        @Test("the first node hides no objects of the others while it is cut off, nor after a restart there")
+        func firstNodeBehind() async throws {
+            try await withCluster { cluster in
+                try await cluster.fill("q", with: 5, on: 1)
+                try await cluster.inject(.isolate, 1)
+                try await eventually("a change by the majority") {
+                    try? await cluster.endpoint(of: 2).declareExchange(
+                        vhost: "/", name: "later", settings: ExchangeSettings(type: "fanout"))
+                }
+                let endpoints = [cluster.endpoint(of: 2), cluster.endpoint]
+                for endpoint in endpoints {
+                    #expect(try await endpoint.everyExchange(vhost: nil).contains { $0.name == "later" })
+                }
+                try await cluster.inject(.restart, 1)
+                for endpoint in endpoints {
+                    #expect(try await endpoint.everyExchange(vhost: nil).contains { $0.name == "later" })
+                    #expect(try await endpoint.everyQueue(vhost: nil).map(\.state) == ["down"])
+                    #expect(try await endpoint.queue(vhost: "/", name: "q").state == "down")
+                }
+                await #expect(throws: EndpointError.self) { try await cluster.endpoint(of: 1).definitions(vhost: nil) }
+            }
+        }
+
         @Test("what is done through one node's endpoint is done where the queue lives")
         func commands() async throws {
             try await withCluster { cluster in
