@@ -12,6 +12,8 @@ final class ExchangeTail: MessageSource {
     /// The queue's length is read every second. Bindings and statistics are read at every fifth time.
     private static let looksPerReading = 5
     private static let unbindTime = Duration.milliseconds(500)
+    /// Bindings that share a round trip.
+    private static let unbindBatch = 16
 
     private let order: TailOrder
     private let queue = TailOrder.queuePrefix + String(UInt64.random(in: .min ... .max), radix: 16)
@@ -96,8 +98,10 @@ final class ExchangeTail: MessageSource {
     /// bindings would take longer than a console waits at its end.
     private func deleteQueue(on channel: ClientChannel) async throws(ClientError) {
         let deadline = ContinuousClock.now + Self.unbindTime
-        for binding in status.withLock({ $0.plan.bindings }) where .now < deadline {
-            try await unbind([binding], on: channel)
+        var left = ArraySlice(status.withLock { $0.plan.bindings })
+        while !left.isEmpty, .now < deadline {
+            try await unbind(Set(left.prefix(Self.unbindBatch)), on: channel)
+            left = left.dropFirst(Self.unbindBatch)
         }
         try await channel.call(QueueDelete(queue: queue))
     }

@@ -117,8 +117,6 @@ struct TailTests {
     private func endTails(on broker: TestBroker, _ connection: ClientConnection, _ endpoint: any Inspecting)
         async throws
     {
-        let terminal = try await TmuxSession([Repository.warren, try #require(broker.managementURL)])
-        try await terminal.wait(forText: " live")
         let channel = try await connection.openChannel()
         let nacks = Atomic(0)
         try await channel.call(QueueBind(queue: "real", exchange: "amq.direct"))
@@ -137,21 +135,29 @@ struct TailTests {
             channel.onConfirm?(0, false, true)
         }
         for key in ["Escape", "q"] {
-            try terminal.type(":tail amq.direct")
-            try terminal.press("Enter")
-            try await terminal.wait(forText: "unroutable")
-            try await terminal.confirm("Tail")
-            try await terminal.wait(forText: "busy")
-            try terminal.press(key)
-            try await eventually("the end of the temporary queue") {
-                try await endpoint.everyQueue(vhost: "/").contains { $0.exclusive == true } ? nil : true
+            let count = try await eventually("a broker that is quick enough") { () -> Int? in
+                let terminal = try await TmuxSession([Repository.warren, try #require(broker.managementURL)])
+                try await terminal.wait(forText: " live")
+                try terminal.type(":tail amq.direct")
+                try terminal.press("Enter")
+                try await terminal.wait(forText: "unroutable")
+                try await terminal.confirm("Tail")
+                try await terminal.wait(forText: "busy")
+                let (before, pressedAt) = (nacks.load(ordering: .relaxed), ContinuousClock.now)
+                try terminal.press(key)
+                try await eventually("the end of the temporary queue") {
+                    try await endpoint.everyQueue(vhost: "/").contains { $0.exclusive == true } ? nil : true
+                }
+                withExtendedLifetime(terminal) {}
+                // After two seconds the console leaves the queue to the broker, as the guide says.
+                let count = nacks.load(ordering: .relaxed) - before
+                return count > 0 && .now - pressedAt > .seconds(2) ? nil : count
             }
-            let count = nacks.exchange(0, ordering: .relaxed)
             #expect(count == 0, "nacks after \(key)")
         }
     }
 
-    /// A stop interrupts a tail that is slow to begin, and is no failure.
+    /// A stop interrupts a tail that is slow to begin.
     private func stopWhileBeginning(_ client: PollingClient) async throws {
         let (asked, ask) = AsyncStream<Void>.makeStream()
         let mover = MessageMover { () async throws(EndpointError) in
@@ -164,12 +170,11 @@ struct TailTests {
         let order = TailOrder(exchange: ObjectID(vhost: "/", name: "amq.fanout"))
         let beginning = Task {
             defer { ask.finish() }
-            try await worker.begin(.tail(order), Ticket(number: 1), at: client.endpoint)
+            return try await worker.begin(.tail(order), Ticket(number: 1), at: client.endpoint)
         }
         for await _ in asked {}
         worker.close()
-        try await beginning.value
-        #expect(!worker.isBusy)
+        #expect(try await beginning.value == false)
     }
 
     private func readStream(_ headless: HeadlessConsole, _ publisher: Publisher) async throws {

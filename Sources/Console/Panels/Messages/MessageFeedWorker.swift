@@ -54,7 +54,7 @@ final class MessageFeedWorker: Worker {
     private struct Contents {
         var opening: (ticket: Ticket, task: Task<Result<any MessageSource, EndpointError>, Never>)?
         var running: Running?
-        var openSources = 0
+        var openTails = 0
         /// Readings with tickets up to this number must not begin any more.
         var stopped = 0
         /// The reading whose next messages the console waits for.
@@ -80,7 +80,7 @@ final class MessageFeedWorker: Worker {
     /// Ends the running reading, and lets no other begin.
     func close() { stop(upTo: .max) }
 
-    var isBusy: Bool { contents.withLock { $0.openSources > 0 } }
+    var isBusy: Bool { contents.withLock { $0.openTails > 0 } }
 
     func follow(_ command: ReadCommand, at endpoint: any Inspecting) {
         switch command {
@@ -97,8 +97,10 @@ final class MessageFeedWorker: Worker {
         }
     }
 
-    /// Begins a reading, which goes on in the background. Throws if it did not begin.
-    func begin(_ order: ReadOrder, _ ticket: Ticket, at endpoint: any Inspecting) async throws(EndpointError) {
+    /// Begins a reading, which goes on in the background. Returns false if a stop came first.
+    /// - Throws: If it did not begin for another reason.
+    @discardableResult
+    func begin(_ order: ReadOrder, _ ticket: Ticket, at endpoint: any Inspecting) async throws(EndpointError) -> Bool {
         stop(upTo: ticket.number - 1)
         // Messages that were held must be back before their queue is read again.
         await contents.withLock { $0.running }.flatMap { $0.ticket.number < ticket.number ? $0 : nil }?.task.value
@@ -110,15 +112,16 @@ final class MessageFeedWorker: Worker {
         }
         contents.withLock { if ticket.number > $0.stopped { $0.opening = (ticket, opening) } else { opening.cancel() } }
         let opened = await opening.value
-        if case .failure = opened, opening.isCancelled { return }
+        if case .failure = opened, opening.isCancelled { return false }
         let source = try opened.get()
         let isWanted = contents.withLock { contents in
             guard ticket.number > contents.stopped else { return false }
-            contents.openSources += 1
+            if source.tail != nil { contents.openTails += 1 }
             contents.running = Running(ticket: ticket, source: source, task: Task { await run(source, ticket) })
             return true
         }
         if !isWanted { await source.close() }
+        return true
     }
 
     /// Reads a queue, and returns the number of messages that have gone back to it once the reading has ended.
@@ -185,7 +188,7 @@ final class MessageFeedWorker: Worker {
             post(.read(.ended(ticket, reason: error.message)))
         }
         await source.close()
-        contents.withLock { $0.openSources -= 1 }
+        if source.tail != nil { contents.withLock { $0.openTails -= 1 } }
         post(.tick)
     }
 

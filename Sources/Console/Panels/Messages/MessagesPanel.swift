@@ -158,7 +158,10 @@ extension Mutation {
             },
             willStart: { $0.showReading(.tail(order), ticket) },
             perform: { context throws(EndpointError) in
-                try await context.worker(MessageFeedWorker.self).begin(.tail(order), ticket, at: context.endpoint)
+                let worker = context.worker(MessageFeedWorker.self)
+                guard try await worker.begin(.tail(order), ticket, at: context.endpoint) else {
+                    throw .notBegun("the tail", reason: "it was stopped")
+                }
                 return .accepted
             },
             usesAMQP: true,
