@@ -285,9 +285,10 @@ func barredFaults() throws {
     #expect(!other.lines[23].contains("fault"))
 }
 
-@Test("a fault can be typed, completed by tab")
-func faultCommand() throws {
+@Test("a fault can be typed in any panel, completed by tab", arguments: [PanelID.failover, .overview])
+func faultCommand(panel: PanelID) throws {
     var state = try FailoverFixture.console(now: 9_750)
+    _ = state.show(panel) + state.update(.tick, at: state.now)
     guard case .reread(_, let mutation)? = type(":fault crash warren2", in: &state).first else {
         Issue.record("nothing was read")
         return

@@ -50,7 +50,8 @@ extension ConsoleState {
 
     /// Why an action cannot be done now on the selected object; `nil` if it can.
     func refusal(of action: Action) -> String? {
-        refusal(ofAnyPlace: action) ?? (keyScope.offers(action) ? nil : "not available in \(keyScope.title)")
+        refusal(ofAnyPlace: action) ?? panel.type.refusal(of: action.standIn(self) ?? action, self)
+            ?? (keyScope.offers(action) ? nil : "not available in \(keyScope.title)")
     }
 
     /// The same for a command that names its object, and so works in every place.
@@ -62,6 +63,6 @@ extension ConsoleState {
         }
         if let refusal = majorityRefusal(of: action) { return refusal }
         for need in action.needs { if let reason = need.refusal(self) { return reason } }
-        return panel.type.refusal(of: action, self)
+        return nil
     }
 }
