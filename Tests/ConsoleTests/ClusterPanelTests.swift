@@ -60,6 +60,8 @@ func links() throws {
     #expect(state.texts.contains("Links") && lines.contains("warren1 warren2 warren3"))
     #expect(lines.contains("warren1 · CUT ok"))
     #expect(lines.contains("warren3 ok slow +100 ms ·"))
+    let crashed = try console { $0.faults.value?.nodes[1].state = .crashed }
+    #expect(crashed.lines.contains { $0.split(separator: " ") == ["warren1", "·", "down", "ok"] })
     let remote = try Fixture.console(panel: .nodes)
     #expect(!remote.lines.contains { $0.contains("─ Links ") })
 }

@@ -294,7 +294,7 @@ func stillSafe() {
     let cut = FaultState(nodes: [], links: [.init(between: ["warren1", "warren2"], isCut: true)])
     #expect(
         StillSafe(Fixture.recording(now: 9_000), faults: cut).shortSentence
-            == "Still safe. But a link is cut: if a node fails, replicated queues may stop.")
+            == "A link is cut: queues may stall. If a node fails, replicated queues may stop.")
     var several = StillSafe(Fixture.recording(now: 9_000))
     several.alone += [("invoices", "warren1"), ("audit", "warren3")]
     #expect(several.sentence.hasSuffix("mail, invoices and 1 more of the watched queues have no replica."))

@@ -77,6 +77,10 @@ public struct StillSafe: Sendable {
                 + "a majority is back."
         }
         var sentence = isFull ? "Still safe: \(up) of \(total) is a majority." : "Still safe."
+        if hasCutLink {
+            sentence =
+                "A link is cut: queues may stall" + (isFull ? ", although \(up) of \(total) is a majority." : ".")
+        }
         if isFull, !stopped.isEmpty { sentence += " Stopped: \(Self.list(stopped))." }
         let losesMajority = (up - 1) * 2 <= total
         if losesMajority || !next.isEmpty {
@@ -84,7 +88,7 @@ public struct StillSafe: Sendable {
             sentence += next.count > 1 ? " stop" : " stops"
             sentence += losses ?? "."
         } else if hasCutLink {
-            sentence += " But a link is cut: if a node fails, replicated queues may stop."
+            sentence += " If a node fails, replicated queues may stop."
         } else {
             sentence += " If one node fails, no replicated queue stops."
             if isFull, let first = alone.first {

@@ -2,7 +2,7 @@ import ManagementModel
 import Monitor
 import Terminal
 
-/// The links between the nodes as a matrix under their list: whole, cut or slow. Shown if the endpoint reports them.
+/// The links between the nodes as a matrix under their list: whole, down with a node, cut or slow. Shown if the endpoint reports them.
 enum NodeLinksView {
     /// Maximum number of nodes: more do not fit side by side, and the list has a column for links too.
     private static let maxNodes = 9
@@ -26,21 +26,21 @@ enum NodeLinksView {
             canvas.put(title, .dim, column: line * width, row: 0)
             canvas.put(title, .text, column: 0, row: line)
             for (place, other) in zip(1..., names) {
-                let (text, role) = cell(faults.links.first { Set($0.between) == [name, other] }, isSelf: name == other)
-                // A link without faults is dimmed if a node at its end is down or paused.
-                let isIdle = role == .good && (dead.contains(name) || dead.contains(other))
+                let link = faults.links.first { Set($0.between) == [name, other] }
+                let (text, role) = cell(
+                    link, isSelf: name == other, hasDeadEnd: dead.contains(name) || dead.contains(other))
                 canvas.put(
-                    TextWidth.cutEnd(text, width - 1), state.showsOldFigures ? .stale : isIdle ? .dim : role,
+                    TextWidth.cutEnd(text, width - 1), state.showsOldFigures ? .stale : role,
                     column: place * width, row: line)
             }
         }
     }
 
-    private static func cell(_ link: FaultState.Link?, isSelf: Bool) -> (String, ThemeRole) {
+    private static func cell(_ link: FaultState.Link?, isSelf: Bool, hasDeadEnd: Bool) -> (String, ThemeRole) {
         if isSelf { return ("·", .dim) }
         guard let link else { return (Figures.notProvided, .dim) }
         if link.isCut { return ("CUT", .critical) }
         if link.slowMilliseconds > 0 { return ("slow +\(link.slowMilliseconds) ms", .warning) }
-        return ("ok", .good)
+        return hasDeadEnd ? ("down", .dim) : ("ok", .good)
     }
 }
