@@ -217,7 +217,7 @@ extension Attention.Item {
             (brief, remedies, hasDeadLetters) = (waiting + " and no consumer", [.move, .browse], getsDeadLetters)
         case .deadLetters(let count, let target): brief = "\(Figures.exact(count)) dead letters wait for \(target)"
         case .collectsLog: (brief, remedies) = ("collects the log without a limit", [.purgeQueue])
-        case .growing(let perSecond, _, let fullIn):
+        case .growing(let perSecond, _, let fullIn, _):
             (brief, remedies) = ("grows by \(Figures.rate(perSecond))/s; full in \(Figures.age(fullIn))", [.move])
             isGrowth = true
         case .lagging, .retrying, .delays, .sleeps, .draining, .mirrored: break

@@ -28,7 +28,7 @@ enum QueueFinding: Hashable, Sendable {
     case collectsLog(isLimited: Bool)
     /// More messages are published than consumed. `fullIn`: the time until a declared length limit is reached at this
     /// rate.
-    case growing(perSecond: Double, limit: Int?, fullIn: Duration?)
+    case growing(perSecond: Double, limit: Int?, fullIn: Duration?, hasConsumers: Bool)
     /// More messages are consumed than published. `emptyIn`: the time until the queue is empty.
     case draining(perSecond: Double, emptyIn: Duration)
     /// It is a classic queue with mirrors.
@@ -47,7 +47,7 @@ enum QueueFinding: Hashable, Sendable {
         case .discards(let discard): discard.severity
         case .collectsLog(let isLimited): isLimited ? .notice : .warning
         case .stalled, .noConsumer, .lagging, .deadLetters: .warning
-        case .growing(_, _, let fullIn): fullIn.map { $0 < .seconds(600) } == true ? .warning : .notice
+        case .growing(_, _, let fullIn, _): fullIn.map { $0 < .seconds(600) } == true ? .warning : .notice
         case .delays, .sleeps, .retrying, .draining, .mirrored: .notice
         }
     }
@@ -158,7 +158,7 @@ enum QueueFinding: Hashable, Sendable {
         if rises, perSecond >= leastTrend {
             // Delayed messages and dead letters count toward the limit.
             let fullIn = limit.map { Duration.seconds(max(0, (Double($0) - now - Double(queue.heldBack)) / perSecond)) }
-            return .growing(perSecond: perSecond, limit: limit, fullIn: fullIn)
+            return .growing(perSecond: perSecond, limit: limit, fullIn: fullIn, hasConsumers: queue.consumers != 0)
         }
         // Messages that are delayed leave the ready ones, but they come back.
         if falls, perSecond <= -leastTrend, queue.heldBack == 0 {
@@ -198,8 +198,8 @@ enum QueueFinding: Hashable, Sendable {
         case .delays(let delay):
             return
                 "A delay queue, no consumer needed: messages wait \(Figures.age(delay.time)), then go to \(delay.target)."
-        case .growing(let perSecond, let limit, let fullIn):
-            let pace = "Growing by \(Figures.rate(perSecond))/s: consumers can't keep up."
+        case .growing(let perSecond, let limit, let fullIn, let hasConsumers):
+            let pace = "Growing by \(Figures.rate(perSecond))/s" + (hasConsumers ? ": consumers can't keep up." : ".")
             guard let (limit, fullIn) = both(limit, fullIn) else { return pace }
             return pace + " It reaches its limit of \(Figures.exact(limit)) in \(Figures.age(fullIn))."
         case .draining(let perSecond, let emptyIn):
