@@ -171,6 +171,8 @@ struct DashboardTests {
         #expect(state.box(.attention).contains { $0.hasSuffix("57 dead letters and no consumer M send back") })
         _ = state.press(["G", "M"])
         #expect(state.form?.fields[1].text == "their origin" && state.form?.problem == nil)
+        _ = state.press([.escape, "2", "/"] + Fixture.names[4].map(Key.character) + [.enter, "M"])
+        #expect(state.panel == .queues && state.form?.fields[1].text == "their origin")
         #expect(try console(isDelay: true).missing(["57 ready and no consumer M move"], in: .attention).isEmpty)
     }
 

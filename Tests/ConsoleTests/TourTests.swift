@@ -137,6 +137,17 @@ struct TourTests {
         try tourist.follow(until: .crash)
     }
 
+    @Test("the browser may send the dead letters back itself")
+    func fromBrowser() throws {
+        var tourist = try Tourist()
+        try tourist.follow(until: .sendBack)
+        tourist.state[MessagesPanel.self] = try ReadingFixture.browser(of: Tour.deadLetters.name)[MessagesPanel.self]
+        _ = tourist.state.show(.messages)
+        let before = tourist.keys.count
+        try tourist.follow(until: .crash)
+        #expect(Array(tourist.keys[before...]) == ["M", "enter", "enter"])
+    }
+
     @Test("a change that fails or hits another object ends no step")
     func withoutEffect() throws {
         var tourist = try Tourist()

@@ -19,6 +19,7 @@ extension Tour.Step {
     /// What the user does next: "press 2".
     func nextMove(_ state: ConsoleState) -> String {
         func press(_ action: Action) -> String { "press \(state.keyName(of: action))" }
+        let action = isBrowsing(state) ? .moveMessages : self.action
         if let dialog = state.dialog {
             // The tour must not confirm a change of another object.
             return state.lastAction == action && isAimed(state) ? move(in: dialog) : "press esc"
@@ -67,7 +68,13 @@ extension Tour.Step {
     /// Whether the action would hit the right object now.
     private func isAimed(_ state: ConsoleState) -> Bool {
         if self == .declare || self == .crash || (self == .restart && state.panel == .failover) { return true }
-        return !state.actsOnMarks && state.targetObject.map { isTarget($0, state) } == true
+        return isBrowsing(state) || !state.actsOnMarks && state.targetObject.map { isTarget($0, state) } == true
+    }
+
+    /// Whether the browser shows the dead letters, which it can send back itself.
+    private func isBrowsing(_ state: ConsoleState) -> Bool {
+        guard self == .sendBack, state.panel == .messages, let feed = state.feed else { return false }
+        return feed.isActive && feed.isQueue && feed.order.target == Tour.deadLetters
     }
 
     /// The way to the target in the overview's focused box; nil if the box lacks the target, or it is selected.

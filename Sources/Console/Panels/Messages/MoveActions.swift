@@ -14,9 +14,9 @@ extension Action {
         footerRank: 8, naming: .target,
         run: { state in
             let requeue = RequeueEffect(state.knownQueue, state.monitor.capabilities)
-            let sendsBack = state.selectedProblem?.hasDeadLetters == true
-            return state.act(on: state.targetQueue) {
-                $0.open(.move(from: $1, requeue, sendsBack: sendsBack, at: $0.now))
+            return state.act(on: state.targetQueue) { state, id in
+                let sendsBack = state.attention.items.contains { $0.hasDeadLetters && $0.opens == .queue(id) }
+                return state.open(.move(from: id, requeue, sendsBack: sendsBack, at: state.now))
             }
         })
 }

@@ -265,13 +265,6 @@ extension Action {
 }
 
 extension ConsoleState {
-    /// The problem that is selected in the overview; nil if another box or panel has the focus.
-    var selectedProblem: Attention.Item? {
-        guard panel == .overview, OverviewPanel.focus(self) == .attention else { return nil }
-        let target = targetObject
-        return attention.items.first { $0.opens == target }
-    }
-
     /// Finds the problems for the header, and makes the rows of the overview if it is open.
     mutating func updateOverview(hasSameLists: Bool = false) {
         attention = Attention(monitor, queues: hasSameLists ? attention.queues : Attention.Queues(self))
