@@ -219,6 +219,15 @@ struct LossTests {
                 == ["Full at 50,000: drops its oldest messages, about 119/s. This is intended."])
     }
 
+    @Test("consumers are blamed for a growing queue only if it has some", arguments: [0, 1])
+    func growth(consumers: Int) {
+        let samples = (1...5).map {
+            Fixture.queue("mail", "classic", ready: $0 * 50, unacked: 0, rates: (10, 0, 0), consumers: consumers)
+        }
+        let sentence = "Growing by 10/s" + (consumers == 0 ? "." : ": consumers can't keep up.")
+        #expect(findings(after: samples).map(\.sentence).contains(sentence))
+    }
+
     @Test("the time without an ack goes on counting beyond the samples that are kept")
     func longStall() {
         let healthy = Fixture.queue("payments", "classic", ready: 0, unacked: 4, rates: (2, 2, 2), consumers: 1)
