@@ -156,7 +156,7 @@ private func watched() throws -> ConsoleState {
         #expect(try ends(listing: "other", of: 2, returns: true) == [false])
     }
 
-    @Test("events and the user's actions survive a restart, each with its broker")
+    @Test("events and the user's actions survive a restart, each with its broker; a demo begins without")
     func eventsSurvive() throws {
         let file = EventFile(beside: ActionLog(file: folder.appending(path: "actions.jsonl")))
         var (state, recorder) = (try watched(), Recorder(events: file))
@@ -165,5 +165,12 @@ private func watched() throws -> ConsoleState {
         let events = try file.load(of: state.brokerName)
         #expect(events == state[EventsPanel.self].events && events.last?.text == "you: purge queue")
         #expect(try file.load(of: "another").isEmpty)
+        for isDemo in [false, true] {
+            var settings = state.settings
+            settings.hasTour = isDemo
+            var next = ConsoleState(settings: settings, monitor: state.monitor, size: state.size)
+            try next.restoreEvents(from: file)
+            #expect(next[EventsPanel.self].events.contains { $0.text == "you: purge queue" } == !isDemo)
+        }
     }
 }

@@ -125,7 +125,7 @@ private final class OpenBroker {
             directory: directory, brokersByURL: options.otherBrokers, scratchDrills: options.drills,
             recorder: Recorder(events: EventFile(beside: options.actionLog)))
         do {
-            state[EventsPanel.self].restore(try EventFile(beside: options.actionLog).load(of: state.brokerName))
+            try state.restoreEvents(from: EventFile(beside: options.actionLog))
         } catch {
             mailbox.post(.trouble("earlier events cannot be read: \(error.systemReason)"))
         }

@@ -252,6 +252,11 @@ extension ConsoleState {
         settings.context.flatMap { $0.isConfigured ? $0.name : nil } ?? liveMonitor.endpoints.min() ?? ""
     }
 
+    /// Lists the events of earlier runs, except in the demo: each demo is another broker.
+    mutating func restoreEvents(from file: EventFile) throws {
+        if !settings.hasTour { self[EventsPanel.self].restore(try file.load(of: brokerName)) }
+    }
+
     /// An event as one line without control characters.
     func line(of event: LoggedEvent) -> String {
         "\(clock(event.time, withTenths: true))  \(event.subject): \(event.text)".visible
