@@ -38,6 +38,18 @@ struct FailoverPanelTests {
         try await terminal.wait(for: "the outage to be over, and how long it was") { screen in
             !Self.outages(on: screen).isEmpty && !Self.outages(on: screen).contains { $0.hasSuffix("…") }
         }
+
+        // With all nodes down, and with one that waits for a majority, no node lists the queues.
+        for verb in ["Crash", "Restart"] {
+            for node in 1...3 {
+                try terminal.type(":fault \(verb.lowercased()) warren\(node)")
+                try terminal.press("Enter")
+                try await terminal.wait(forText: "\(verb) node?")
+                try await terminal.confirm(verb)
+                try await terminal.wait(forText: "\(verb.lowercased()) warren\(node)@localhost: accepted")
+            }
+        }
+        try await terminal.wait(forText: "nodes 3/3")
     }
 
     @Test(

@@ -262,6 +262,9 @@ struct Poller: Sendable {
         self[resource].failures += 1
         self[resource].error = error
         switch (resource, error) {
+        case (_, .unreachable) where isEmbedded && capabilities?.injectsFaults == true:
+            // While all nodes are down, the cluster in this process still tells its faults and its timeline.
+            break
         case (_, .unreachable), (_, .unauthorized), (.capabilities, _):
             loseEndpoint(error, at: now)
         case (_, .timedOut) where care.holdsLists:

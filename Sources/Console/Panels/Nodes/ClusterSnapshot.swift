@@ -19,12 +19,21 @@ struct ClusterSnapshot: Hashable, Sendable {
     ) async throws(EndpointError) -> ClusterSnapshot {
         var monitor = MonitorState(endpoints: [endpoint.address])
         monitor.capabilities = try await endpoint.capabilities()
-        monitor.nodes.value = try await endpoint.nodes()
         // A remote endpoint can request faults, but only the capabilities tell whether its broker supports them.
         if monitor.injectsFaults, let endpoint = endpoint as? any FaultInjecting {
             monitor.faults.value = try await endpoint.faults()
         }
-        let page = try await endpoint.queues(QueuePageRequest(pageSize: queueLimit))
+        var page = Page<QueueInfo>(whole: [])
+        do throws(EndpointError) {
+            monitor.nodes.value = try await endpoint.nodes()
+            page = try await endpoint.queues(QueuePageRequest(pageSize: queueLimit))
+        } catch {
+            // A cluster in which no node serves may list nothing, and its nodes must still be restarted.
+            guard let nodes = monitor.faults.value?.nodes, !nodes.contains(where: \.state.isServing) else {
+                throw error
+            }
+            monitor.nodes.value = nodes.map { NodeInfo(name: $0.name) }
+        }
         let reading = ClusterSnapshot(
             queues: page.items, queueCount: page.totalCount, nodes: monitor.clusterNodes,
             links: monitor.faults.value?.links ?? [])

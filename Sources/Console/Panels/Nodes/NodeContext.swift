@@ -82,4 +82,11 @@ struct NodeContext: Hashable, Sendable {
             }
         }
     }
+
+    /// The same as one text; "ok" without any, unless the node is down.
+    func linkWords(of node: NodeInfo) -> String? {
+        faultyLinks(of: node.name).map {
+            $0.isEmpty ? (node.running == false ? "down" : "ok") : $0.joined(separator: ", ")
+        }
+    }
 }

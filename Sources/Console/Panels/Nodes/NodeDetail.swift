@@ -19,10 +19,7 @@ extension ObjectDetail {
         add(
             "replication lag",
             context.lag(of: node.name).map { $0 == 1 ? "1 entry" : "\(Figures.exact($0)) entries" })
-        let links = context.faultyLinks(of: node.name)
-        add(
-            "links", links.map { $0.isEmpty ? "ok" : $0.joined(separator: ", ") },
-            links?.isEmpty == false ? .critical : .text)
+        add("links", context.linkWords(of: node), context.faultyLinks(of: node.name)?.first == nil ? .text : .critical)
         if let sides = context.partition {
             add("partition", sides, .critical)
         } else {

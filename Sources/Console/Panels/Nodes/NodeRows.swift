@@ -47,7 +47,7 @@ enum NodeRows {
             $0.context.lag(of: $0.info.name)
         },
         .text("LINKS", 14, 4, "ok, or its links that are cut or slow") {
-            $0.faultyLinks.map { $0.isEmpty ? "ok" : $0.joined(separator: ", ") }
+            $0.context.linkWords(of: $0.info)
         }.styled(.critical) { $0.faultyLinks?.isEmpty == false },
         .bytes("MEM/LIMIT", 12, 2, "memory in use and the limit above which publishers are blocked", \.info.memUsed)
             .field("memory", "memory in use")
