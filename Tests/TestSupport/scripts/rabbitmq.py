@@ -1,6 +1,6 @@
 """Runs a throw-away RabbitMQ, or a cluster of several nodes, until standard input closes.
 
-    rabbitmq.py [--release 3.10|4.0|4.3] [--nodes N] [--plugins NAME,…] [--amqp-port P] [--http-port H] [--data DIR]
+    rabbitmq.py [--release VERSION[,…]] [--nodes N] [--plugins NAME,…] [--amqp-port P] [--http-port H] [--data DIR]
                 [--config LINE]…
 
 Prints the line that `warren serve` prints as well, and more: `ready amqp=HOST:PORT[,…] http=HOST:PORT[,…]
@@ -10,6 +10,9 @@ open: when that closes, however the holder died, the servers are killed and thei
 one, which is kept for the next start).
 
 Only as many brokers start at once as the machine has cores, also across programs; the others wait for their turn.
+
+The versions are those of rabbitmq_release.py. Several make a cluster in the middle of an upgrade, one for each node, the
+oldest first.
 
 The nodes of a cluster are named rabbit1@localhost and so on. They may be killed, and this one does it too: the line
 `kill 2` on standard input kills the second node's processes (answer: `killed 2`), `start 2` starts it again with its
@@ -201,7 +204,7 @@ class Node:
             name: value for name, value in os.environ.items() if not name.startswith(("RABBITMQ_", "ERL_"))}
         environment.update(
             HOME=home,
-            PATH=f"{programs(home)}:{os.environ['PATH']}",
+            PATH=f"{programs(home, self.release)}:{os.environ['PATH']}",
             ERL_EPMD_PORT=str(epmd),
             ERL_EPMD_ADDRESS="127.0.0.1",
             RABBITMQ_BASE=self.folder,
@@ -232,9 +235,9 @@ class Node:
         self.process = None
 
 
-def programs(home):
-    """Where the commands of Erlang are that the nodes use."""
-    return os.path.join(home, "programs")
+def programs(home, release):
+    """Where the commands of Erlang are that the nodes of a release use."""
+    return os.path.join(home, "programs", release.version)
 
 
 def kill_tree(process):
@@ -251,8 +254,11 @@ class Cluster:
     """The nodes, one or several, and the port mapper they find each other by."""
 
     def __init__(self, arguments, data):
-        release = rabbitmq_release.Release(arguments.release)
-        release.write_launchers(programs(data))
+        releases = [rabbitmq_release.Release(version) for version in arguments.release.split(",")]
+        for release in releases:
+            release.write_launchers(programs(data, release))
+        self.programs = programs(data, releases[0])
+        releases += releases[-1:] * arguments.nodes
         plugins = arguments.plugins.split(",") if arguments.plugins else []
         ports = free_ports(2 * arguments.nodes)
         if arguments.amqp_port:
@@ -261,10 +267,10 @@ class Cluster:
             ports[arguments.nodes :] = range(arguments.http_port, arguments.http_port + arguments.nodes)
         self.home = data
         if arguments.nodes == 1:
-            self.nodes = [Node(release, plugins, "warrentest@localhost", data, ports[0], ports[1])]
+            self.nodes = [Node(releases[0], plugins, "warrentest@localhost", data, ports[0], ports[1])]
         else:
             self.nodes = [
-                Node(release, plugins, f"rabbit{n + 1}@localhost", os.path.join(data, f"node{n + 1}"), ports[n],
+                Node(releases[n], plugins, f"rabbit{n + 1}@localhost", os.path.join(data, f"node{n + 1}"), ports[n],
                      ports[arguments.nodes + n])
                 for n in range(arguments.nodes)]
         for node in self.nodes:
@@ -276,7 +282,7 @@ class Cluster:
         # Nodes that find each other with the same cookie; the first to start would make it in this folder.
         with open(os.path.join(self.home, "console.log"), "ab") as log:
             self.epmd = subprocess.Popen(
-                [f"{programs(self.home)}/epmd", "-port", str(self.epmd_port), "-address", "127.0.0.1"], stdin=subprocess.DEVNULL, stdout=log,
+                [f"{self.programs}/epmd", "-port", str(self.epmd_port), "-address", "127.0.0.1"], stdin=subprocess.DEVNULL, stdout=log,
                 stderr=log, start_new_session=True, env={**os.environ, "HOME": self.home})
         # The first begins alone; the others, at the same time, find it and join. RabbitMQ 4 waits for every peer it is
         # told of, so each is told of the first and itself.
@@ -310,7 +316,7 @@ class Cluster:
                     starting[number] = node
                 else:
                     subprocess.run(
-                        [f"{programs(self.home)}/erl", "-noshell", "-hidden", "-sname", "order@localhost", "-eval",
+                        [f"{self.programs}/erl", "-noshell", "-hidden", "-sname", "order@localhost", "-eval",
                          f"ok = rpc:call('{node.name}', {CALLS[verb]}), halt()."],
                         env={**os.environ, "HOME": self.home, "ERL_EPMD_PORT": str(self.epmd_port)}, cwd=self.home,
                         stdin=subprocess.DEVNULL, stdout=sys.stderr, check=True)
@@ -360,7 +366,7 @@ def started(arguments, data, holder):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--release", choices=rabbitmq_release.RELEASES, default="3.10")
+    parser.add_argument("--release", default="3.10")
     parser.add_argument("--nodes", type=int, default=1)
     parser.add_argument("--plugins", default="", help="beside rabbitmq_management")
     parser.add_argument("--config", action="append", default=[], help="a further line of rabbitmq.conf, or {key, value}")

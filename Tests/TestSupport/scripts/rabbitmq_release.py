@@ -8,6 +8,8 @@ Each Debian release has one RabbitMQ. Its packages are unpacked into a folder an
 container and no service is needed, and several releases stand side by side on any Linux with apt. Other folders that
 hold one are named by WARREN_RABBITMQ, separated by colons. A RabbitMQ that is installed on the machine is taken where
 it has the version.
+
+Debian has neither 3.13 nor 4.2. They come from conda-forge, which needs `micromamba`, and only long tests use them.
 """
 
 import glob
@@ -21,6 +23,9 @@ REPOSITORY = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../..")
 # The version, the Debian release that has it and the version of the package. The last is a pattern: Debian keeps only
 # the newest revision. forky is not released yet and may go on to the next RabbitMQ; installing says so then.
 RELEASES = {"3.10": ("bookworm", "3.10.8*"), "4.0": ("trixie", "4.0.5*"), "4.3": ("forky", "4.3.*")}
+# The packages of conda-forge, pinned.
+CONDA_RELEASES = {"3.13": ["rabbitmq-server=3.13.7", "erlang=26.2.5"], "4.2": ["rabbitmq-server=4.2.5", "erlang=27.3.4"]}
+VERSIONS = [*RELEASES, *CONDA_RELEASES]
 MIRROR = "http://deb.debian.org/debian"
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 # What Erlang's virtual machine starts as processes of their own.
@@ -38,8 +43,11 @@ class Release:
         named = [folder for folder in os.environ.get("WARREN_RABBITMQ", "").split(":") if folder]
         for folder in [*named, own_folder(version), "/"]:
             homes = glob.glob(os.path.join(folder, f"usr/lib/rabbitmq/lib/rabbitmq_server-{version}.*"))
+            self.is_conda = bool(glob.glob(os.path.join(folder, f"conda-meta/rabbitmq-server-{version}.*")))
+            if self.is_conda:
+                homes = [os.path.join(folder, "lib/rabbitmq")]
             if homes:
-                self.folder = folder
+                self.version, self.folder = version, folder
                 self.server = os.path.join(homes[0], "sbin/rabbitmq-server")
                 return
         raise Missing(f"RabbitMQ {version} is not here: Tests/run installs it")
@@ -60,12 +68,15 @@ class Release:
     def write_launchers(self, folder):
         """Writes `erl` and what it starts."""
         os.makedirs(folder, exist_ok=True)
-        erlang = os.path.join(self.folder, "usr/lib/erlang")
-        runtime = self.one("usr/lib/erlang/erts-*/bin")
-        scripts = {
-            program: f'exec {shlex.join(self.command(os.path.join(runtime, program)))} "$@"' for program in PROGRAMS}
-        scripts["erl"] = (
-            f'export ROOTDIR="{erlang}" BINDIR="{folder}" EMU=beam PROGNAME=erl\nexec "{folder}/erlexec" "$@"')
+        if self.is_conda:
+            scripts = {program: f'exec "{self.folder}/bin/{program}" "$@"' for program in ("erl", "epmd")}
+        else:
+            erlang = os.path.join(self.folder, "usr/lib/erlang")
+            runtime = self.one("usr/lib/erlang/erts-*/bin")
+            scripts = {
+                program: f'exec {shlex.join(self.command(os.path.join(runtime, program)))} "$@"' for program in PROGRAMS}
+            scripts["erl"] = (
+                f'export ROOTDIR="{erlang}" BINDIR="{folder}" EMU=beam PROGNAME=erl\nexec "{folder}/erlexec" "$@"')
         for name, script in scripts.items():
             path = os.path.join(folder, name)
             with open(path, "w") as file:
@@ -78,7 +89,11 @@ def own_folder(version):
 
 
 def install(version):
-    """Unpacks a release and all that it needs from Debian's mirror."""
+    """Unpacks a release and all that it needs from Debian's mirror, or from conda-forge."""
+    if version in CONDA_RELEASES:
+        if not shutil.which("micromamba"):
+            raise Missing(f"RabbitMQ {version} cannot be installed: there is no micromamba")
+        return run(["micromamba", "create", "-y", "-p", own_folder(version), "-c", "conda-forge", *CONDA_RELEASES[version]], version)
     suite, package = RELEASES[version]
     for needed in ("apt-get", "dpkg"):
         if not shutil.which(needed):
@@ -123,7 +138,7 @@ def main():
         release = Release(version)
         command = release.command(release.one(f"usr/bin/{name}")) + arguments
         os.execv(command[0], command)
-    if verb not in ("install", "find") or not set(versions) <= set(RELEASES):
+    if verb not in ("install", "find") or not set(versions) <= set(VERSIONS):
         sys.exit(__doc__)
     missing = False
     for version in versions:
