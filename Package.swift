@@ -93,9 +93,10 @@ let package = Package(
         .target(name: "ManagementModel", swiftSettings: settings),
         .target(name: "Pagination", dependencies: ["ManagementModel", "Pattern"], swiftSettings: settings),
         .target(name: "Policy", dependencies: ["ManagementModel", "Pattern"], swiftSettings: settings),
+        .target(name: "Topology", dependencies: ["ManagementModel", "Policy"], swiftSettings: settings),
         .target(
-            name: "MessagesModel", dependencies: ["AMQP", "CZlib", "ManagementModel", "Policy"], swiftSettings: settings
-        ),
+            name: "MessagesModel", dependencies: ["AMQP", "CZlib", "ManagementModel", "Policy", "Topology"],
+            swiftSettings: settings),
         .target(name: "DrillModel", dependencies: ["ManagementModel"], swiftSettings: settings),
         .target(name: "Terminal", dependencies: ["CNcurses", "POSIX"], swiftSettings: settings),
         .target(
@@ -140,7 +141,7 @@ let package = Package(
         .target(
             name: "Messages",
             dependencies: [
-                "AMQPClient", "AMQP", "ManagementModel", "ManagementClient", "MessagesModel", "Proxy",
+                "AMQPClient", "AMQP", "ManagementModel", "ManagementClient", "MessagesModel", "Proxy", "Topology",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ],
@@ -173,8 +174,8 @@ let package = Package(
             ],
             swiftSettings: settings),
         .target(
-            name: "Audit", dependencies: ["ManagementModel", "Pattern", "DrillModel", "Policy"], swiftSettings: small
-        ),
+            name: "Audit", dependencies: ["ManagementModel", "Pattern", "DrillModel", "Policy", "Topology"],
+            swiftSettings: small),
         .target(
             name: "Monitor", dependencies: ["ManagementModel", "Pattern", "DrillModel"],
             swiftSettings: settings),
@@ -193,7 +194,7 @@ let package = Package(
             name: "Console",
             dependencies: [
                 "Audit", "Config", "ConsoleKit", "CZlib", "Monitor", "Terminal", "ManagementModel", "Pattern", "POSIX",
-                "AMQP", "DrillModel", "MessagesModel", "Policy",
+                "AMQP", "DrillModel", "MessagesModel", "Policy", "Topology",
                 .product(name: "Yams", package: "Yams"),
             ],
             resources: ["dark", "light", "high-contrast", "colour-blind-safe", "terminal", "mono"].map {

@@ -1,5 +1,6 @@
 public import ManagementModel
 import Policy
+import Topology
 
 /// What a move must know of the broker to do no harm: whether a consumer would delete the source, and which queues at
 /// the target have a limit.
@@ -16,17 +17,11 @@ public struct MovePlan: Sendable {
         public var dropsAtOnce = false
     }
 
-    private struct Exchange {
-        var type: String?
-        var alternate: String?
-        var bindings: [BindingInfo] = []
-    }
-
     /// Whether the broker may delete the source with its messages when its last consumer leaves.
     public private(set) var isSourceAutoDelete = false
     /// The limits of the queues that the messages may reach, by the names of the queues.
     public private(set) var limits: [ExactName: Limit] = [:]
-    private var exchanges: [ExactName: Exchange] = [:]
+    private var routing: (table: RoutingTable, vhost: String)?
 
     /// Reads the source and the target of an order. `other` is the target's broker and vhost, if these are not the source's.
     ///
@@ -71,7 +66,7 @@ public struct MovePlan: Sendable {
             }
         case .exchange(let name):
             queues = try await endpoint.everyQueue(vhost: vhost)
-            if !name.isEmpty { try await readExchanges(of: vhost, at: endpoint, broker) }
+            try await readRouting(of: queues, in: vhost, at: endpoint, broker)
             if let reached = reach(from: name, key: nil) { queues.removeAll { !reached.contains($0.name.exact) } }
         case .origin: queues = try await endpoint.everyQueue(vhost: vhost).filter { $0.id != source }
         case .file, .nowhere: return
@@ -93,18 +88,15 @@ public struct MovePlan: Sendable {
         }
     }
 
-    private mutating func readExchanges(
-        of vhost: String, at endpoint: any Inspecting, _ broker: EndpointCapabilities
+    private mutating func readRouting(
+        of queues: [QueueInfo], in vhost: String, at endpoint: any Inspecting, _ broker: EndpointCapabilities
     ) async throws(EndpointError) {
-        let listed = try await endpoint.everyExchange(vhost: vhost)
-        let policies = listed.allSatisfy { $0.policy == nil } ? [] : try await endpoint.policies(vhost: vhost)
-        let index = PolicyIndex(policies, on: broker)
-        for exchange in listed {
-            exchanges[exchange.name.exact] = Exchange(type: exchange.type, alternate: index.alternate(of: exchange))
-        }
-        for binding in try await endpoint.bindings(.all(vhost: vhost)) {
-            exchanges[binding.source.exact]?.bindings.append(binding)
-        }
+        let exchanges = try await endpoint.everyExchange(vhost: vhost)
+        let policies = exchanges.allSatisfy { $0.policy == nil } ? [] : try await endpoint.policies(vhost: vhost)
+        let table = RoutingTable(
+            queues: queues.map(\.id), exchanges: exchanges, bindings: try await endpoint.bindings(.all(vhost: vhost)),
+            policies: PolicyIndex(policies, on: broker))
+        routing = (table, vhost)
     }
 
     // MARK: Routing
@@ -117,28 +109,9 @@ public struct MovePlan: Sendable {
 
     /// The queues that a message with this key may reach; without a key, any message. Nil for every queue.
     private func reach(from start: String, key: String?) -> Set<ExactName>? {
-        var (found, waiting, seen): (Set<ExactName>, [String], Set<ExactName>) = ([], [start], [])
-        while let name = waiting.popLast() {
-            guard seen.insert(name.exact).inserted else { continue }
-            if name.isEmpty {
-                guard let key else { return nil }
-                found.insert(key.exact)
-            } else if let exchange = exchanges[name.exact] {
-                var isRouted = false
-                for binding in exchange.bindings {
-                    let matches = binding.matches(key, on: exchange.type)
-                    guard matches != false else { continue }
-                    if binding.destinationType == .queue {
-                        found.insert(binding.destination.exact)
-                        isRouted = isRouted || matches == true
-                    } else {
-                        waiting.append(binding.destination)
-                    }
-                }
-                if !isRouted, let alternate = exchange.alternate { waiting.append(alternate) }
-            }
-        }
-        return found
+        guard let (table, vhost) = routing else { return key.map { [$0.exact] } }
+        let route = table.route(from: ObjectID(vhost: vhost, name: start), keys: key.map { [Array($0.utf8)] })
+        return key == nil && !route.isComplete ? nil : Set(route.queues)
     }
 }
 

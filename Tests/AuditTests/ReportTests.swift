@@ -210,9 +210,8 @@ struct ReportTests {
             {"exchanges": [{"name": "x", "type": "topic"}],
              "bindings": [{"source": "x", "destination": "q", "destination_type": "queue", "routing_key": "\(pattern)"}]}
             """
-        let snapshot = try survey(file)
-        let routing = Routing(snapshot, PolicyIndex([], on: snapshot.broker))
-        #expect(routing.queues(from: ObjectID(vhost: "/", name: "x"), key: key) == (matches ? ["q"] : []))
+        let auditor = Auditor(try survey(file))
+        #expect(auditor.queues(from: ObjectID(vhost: "/", name: "x"), key: key) == (matches ? ["q"] : []))
     }
 
     @Test("ten times the queues and bindings take about ten times as long, also behind one dead-letter exchange", .long)

@@ -1,4 +1,5 @@
 import ManagementModel
+import Topology
 
 /// Where the dead letters with one routing key go.
 struct DeadLetterRoute {
@@ -22,7 +23,7 @@ extension Auditor {
         let keys = queue.deadLetterKey.map { [$0] } ?? routing.keys(into: queue.id)
         return keys.map {
             DeadLetterRoute(
-                key: $0, queues: routing.queues(from: ObjectID(vhost: queue.id.vhost, name: exchange), key: $0))
+                key: $0, queues: queues(from: ObjectID(vhost: queue.id.vhost, name: exchange), key: $0))
         }
     }
 
@@ -32,7 +33,7 @@ extension Auditor {
     ) -> [Finding] {
         guard let name = queue.deadLetterExchange else { return [] }
         let exchange = ObjectID(vhost: queue.id.vhost, name: name)
-        guard routing.exists(exchange) else { return [missing(exchange, of: queue)] }
+        guard routing.hasExchange(exchange) else { return [missing(exchange, of: queue)] }
         let own = routes[queue.id] ?? []
         if let route = own.first(where: { $0.queues == [] }) { return [unroutable(route, exchange, of: queue)] }
         if let cycle = cycle(from: queue, routes: routes) { return [cycle] }
@@ -108,7 +109,7 @@ extension Auditor {
     private func cycle(from start: QueueFacts, through steps: [Path.Step], last: QueueFacts) -> Finding {
         let isByLimit = start.messageTTL == nil && !start.dropsHead
         let cause =
-            start.messageTTL.map { "waits longer than \(Self.time($0))" }
+            start.messageTTL.map { "waits longer than \($0.asDuration)" }
             ?? (isByLimit
                 ? "fails more than \((start.deliveryLimit ?? 0).counting("time"))" : "is pushed out of the full queue")
         let isHeld = last.keepsDeadLetters && survey.broker.product == .rabbitMQ
@@ -122,7 +123,7 @@ extension Auditor {
     /// A finding if every queue of the route can lose messages in a way that the source cannot.
     private func unsafe(_ route: DeadLetterRoute, of queue: QueueFacts, findings: [QueueID: [Finding]]) -> Finding? {
         let targets = route.queueIDs(in: queue.id.vhost)
-        guard targets.count < Routing.maxQueues, let exchange = queue.deadLetterExchange else { return nil }
+        guard let exchange = queue.deadLetterExchange else { return nil }
         let shared = (findings[queue.id] ?? []).map(\.rule)
         var reasons: [String] = []
         for id in targets {

@@ -1,4 +1,5 @@
 import ManagementModel
+import Topology
 
 /// The rules about exchanges.
 extension Auditor {
@@ -26,9 +27,9 @@ extension Auditor {
             changes: offered(changes), queues: queues)
     }
 
-    private func unbound(_ exchange: Routing.Exchange) -> Finding? {
+    private func unbound(_ exchange: RoutingExchange) -> Finding? {
         let info = exchange.info
-        guard exchange.alternate == nil, routing.queues(from: info.id, key: nil) == [] else { return nil }
+        guard exchange.alternate == nil, queues(from: info.id, key: nil) == [] else { return nil }
         // Its bindings may come and go with its subscribers, so only traffic shows that messages are lost.
         let isUsed =
             info.publishIn?.value ?? 0 > 0 && (info.publishIn?.rate ?? 0 > 0 || info.publishOut?.value ?? 0 == 0)
@@ -48,7 +49,7 @@ extension Auditor {
                 ] : [])
     }
 
-    private func alternate(of exchange: Routing.Exchange) -> Finding? {
+    private func alternate(of exchange: RoutingExchange) -> Finding? {
         let info = exchange.info
         // A policy for all exchanges applies to the alternate exchange too, and to the broker's own.
         guard let name = exchange.alternate, name !== info.name,
@@ -56,8 +57,8 @@ extension Auditor {
             exchange.type != "fanout" || exchange.bindings.isEmpty
         else { return nil }
         let id = ObjectID(vhost: info.vhost, name: name)
-        let exists = routing.exists(id)
-        guard !exists || routing.queues(from: id, key: nil) == [] else { return nil }
+        let exists = routing.hasExchange(id)
+        guard !exists || queues(from: id, key: nil) == [] else { return nil }
         let type = routing.exchanges[id]?.type
         let reason = exists ? "leads to no queue" : survey.isLive ? "does not exist" : "is not in the file"
         let binding = keeper(named: name, behind: id, key: type == "topic" ? "#" : "")
@@ -70,7 +71,7 @@ extension Auditor {
             changes: !exists ? [.declareFanout(id)] + binding : ["fanout", "topic"].contains(type) ? binding : [])
     }
 
-    private func transient(_ exchange: Routing.Exchange) -> Finding? {
+    private func transient(_ exchange: RoutingExchange) -> Finding? {
         guard exchange.info.durable == false else { return nil }
         let bound = exchange.bindings.filter {
             $0.destinationType == .queue

@@ -1,4 +1,5 @@
 import ManagementModel
+import Topology
 
 /// The rules about a queue's own settings.
 extension Auditor {
@@ -42,7 +43,7 @@ extension Auditor {
             found.append(
                 finding(
                     .queueExpiry, .note, queue,
-                    loss: "After \(Self.time(expires)) without a consumer the queue is deleted; its messages are not "
+                    loss: "After \(expires.asDuration) without a consumer the queue is deleted; its messages are not "
                         + "dead-lettered.",
                     remedy: "Remove \(queue.declares("expires") ? "x-expires" : "expires from its policy"), unless the "
                         + "queue is meant to be temporary."))
@@ -53,7 +54,7 @@ extension Auditor {
     /// Whether the queue gets only the broker's log. The broker publishes it as transient messages and without confirms,
     /// and the log never ends, so a limit is right.
     private func collectsLog(_ queue: QueueFacts) -> Bool {
-        routing.sources[queue.id]?.allSatisfy { $0.source == ExchangeInfo.logName } == true
+        routing.bindingsToQueue[queue.id]?.allSatisfy { $0.source == ExchangeInfo.logName } == true
     }
 
     /// Messages that a queue without a dead-letter exchange drops.
@@ -83,7 +84,7 @@ extension Auditor {
                     .messageExpiry, .note, queue,
                     loss: time == 0
                         ? "A message is dropped unless a consumer takes it at once."
-                        : "A message that waits longer than \(Self.time(time)) is dropped.",
+                        : "A message that waits longer than \(time.asDuration) is dropped.",
                     remedy: "Add a dead-letter exchange, unless old messages are worthless.",
                     changes: addingDeadLetters(to: queue)))
         }

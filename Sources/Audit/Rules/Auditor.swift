@@ -1,11 +1,12 @@
 import ManagementModel
 import Policy
+import Topology
 
 /// Applies all rules to a survey. Each group of rules is an extension in a file of its own.
 struct Auditor {
     let survey: BrokerSnapshot
     let policies: PolicyIndex
-    let routing: Routing
+    let routing: RoutingTable
     /// The queues that are audited.
     let queues: [QueueFacts]
     let queuesByID: [QueueID: QueueFacts]
@@ -29,7 +30,8 @@ struct Auditor {
             for exchange in survey.exchanges { _ = policies.matching(exchange.id, .exchange) }
         }
 
-        routing = Routing(survey, policies)
+        routing = RoutingTable(
+            queues: survey.queues.map(\.id), exchanges: survey.exchanges, bindings: survey.bindings, policies: policies)
         queues = survey.queues.compactMap { QueueFacts($0, policies, on: survey.broker) }
         queuesByID = Dictionary(queues.map { ($0.id, $0) }) { $1 }
         unaudited = Set(survey.queues.map(\.id)).subtracting(queuesByID.keys)
@@ -69,7 +71,7 @@ struct Auditor {
         let count = consumers[queue.id]?.count ?? 0
         let end =
             survey.consumers == nil ? [] : [Path.Step(.end, count == 0 ? "no consumer" : count.counting("consumer"))]
-        let sources = routing.sources[queue.id] ?? []
+        let sources = routing.bindingsToQueue[queue.id] ?? []
         var via = sources.first?.routingKey ?? ""
         if sources.count > 1 { via += "\(via.isEmpty ? "" : ", ")\((sources.count - 1).counting("more binding"))" }
         let steps = [
@@ -144,10 +146,13 @@ struct Auditor {
             + [.bind(BindingInfo(vhost: exchange.vhost, source: exchange.name, destination: name, routingKey: key))]
     }
 
-    /// A time in milliseconds as words, in the largest unit that keeps it exact.
-    static func time(_ milliseconds: Int) -> String {
-        let units = [(86_400_000, "day"), (3_600_000, "hour"), (60_000, "minute"), (1_000, "second")]
-        let unit = units.first { milliseconds > 0 && milliseconds.isMultiple(of: $0.0) }
-        return unit.map { (milliseconds / $0.0).counting($0.1) } ?? "\(milliseconds.grouped) ms"
+    /// One exchange may lead to thousands of queues. The search ends at this many.
+    private static let maxRouteQueues = 16
+
+    /// The first queues that a message with a key may reach; without a key, any message. Nil if that cannot be known:
+    /// the audit must not call a path broken that may work.
+    func queues(from exchange: ObjectID, key: String?) -> [String]? {
+        let route = routing.route(from: exchange, keys: key.map { [Array($0.utf8)] }, limit: Self.maxRouteQueues)
+        return route.isComplete ? route.queues.map(\.wrappedValue) : nil
     }
 }

@@ -37,35 +37,12 @@ public struct BindingInfo: Hashable, Sendable, Codable {
         self.propertiesKey = propertiesKey
     }
 
-    /// Whether a message with a routing key takes this binding of an exchange of some type. Nil if that depends on more
-    /// than is known here, such as the message's headers.
-    public func matches(_ key: String?, on exchangeType: String?) -> Bool? {
-        switch exchangeType {
-        case "fanout": true
-        case "direct": key.map { $0 === routingKey }
-        case "topic": key.map { Self.matches(topic: routingKey, $0) }
-        default: nil
-        }
-    }
+    package var sourceID: ObjectID { ObjectID(vhost: vhost, name: source) }
+    package var destinationID: ObjectID { ObjectID(vhost: vhost, name: destination) }
 
-    /// AMQP 0-9-1 §3.1.3.3: `*` takes one word, and `#` any number.
-    private static func matches(topic pattern: String, _ key: String) -> Bool {
-        func words(_ text: String) -> [ArraySlice<UInt8>] {
-            text.isEmpty ? [] : Array(text.utf8).split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
-        }
-        let key = words(key)
-        // The numbers of the key's words that the pattern can have taken so far, in ascending order.
-        var taken = [0]
-        for word in words(pattern) {
-            guard let least = taken.first else { return false }
-            if word.elementsEqual("#".utf8) {
-                taken = Array(least...key.count)
-            } else {
-                taken = taken.filter { $0 < key.count && (word.elementsEqual("*".utf8) || word == key[$0]) }
-                    .map { $0 + 1 }
-            }
-        }
-        return taken.last == key.count
+    /// All bindings that lead where this one leads.
+    package var destinationScope: BindingScope {
+        destinationType == .queue ? .toQueue(destinationID) : .toExchange(destinationID)
     }
 
     /// Whether all names have the same bytes; see ``ExactName``.

@@ -1,6 +1,7 @@
 import Audit
 import ManagementModel
 import Policy
+import Topology
 
 /// Decides the side effects of a change, by the rules that RabbitMQ and Warren share. It only computes: a part of the
 /// topology that it needs and lacks is thrown.
@@ -300,33 +301,17 @@ struct SideEffectFinder {
 
     /// The queues that a batch may reach, each with whether it certainly does.
     private func targets(of batch: Batch) throws(Part) -> [QueueID: Bool] {
-        var found: [QueueID: Bool] = [:]
-        var (waiting, seen) = ([(batch.exchange, true)], Set([batch.exchange]))
-        while let (id, isCertain) = waiting.popLast() {
-            if id.name.isEmpty {
-                let queue = batch.key.map { QueueID(vhost: id.vhost, name: $0) }
-                if let queue, try topology.settings(of: queue) != nil { found[queue] = isCertain }
-                continue
-            }
-            guard !deletedExchanges.contains(id), let exchange = try topology.exchange(id) else { continue }
-            var (isRouted, mayBeRouted) = (false, false)
-            for binding in try topology.bindings(.fromExchange(id)) where !removedBindings.contains(binding) {
-                let matches = binding.matches(batch.key, on: exchange.type)
-                guard matches != false else { continue }
-                (isRouted, mayBeRouted) = (isRouted || matches == true, true)
-                let (next, reaches) = (binding.destinationID, isCertain && matches == true)
-                if binding.destinationType == .queue {
-                    found[next] = found[next] == true || reaches
-                } else if seen.insert(next).inserted {
-                    waiting.append((next, reaches))
-                }
-            }
-            let alternate = exchange.alternateExchange.map { ObjectID(vhost: id.vhost, name: $0) }
-            if !isRouted, let alternate, seen.insert(alternate).inserted {
-                waiting.append((alternate, isCertain && !mayBeRouted))
-            }
+        func id(_ name: String) -> ObjectID { ObjectID(vhost: batch.exchange.vhost, name: name) }
+        let route = try Route(from: batch.exchange.name, keys: batch.key.map { [Array($0.utf8)] }) {
+            name throws(Part) in
+            guard !deletedExchanges.contains(id(name)), let info = try topology.exchange(id(name)) else { return nil }
+            let bindings = try topology.bindings(.fromExchange(info.id)).filter { !removedBindings.contains($0) }
+            return RoutingExchange(info, alternate: info.alternateExchange, bindings: bindings)
+        } hasQueue: { name throws(Part) in
+            try topology.settings(of: id(name)) != nil
         }
-        return found.filter { !deletedQueues.contains($0.key) }
+        let reached = route.queues.map { (id($0.wrappedValue), route.certainQueues.contains($0)) }
+        return Dictionary(uniqueKeysWithValues: reached).filter { !deletedQueues.contains($0.key) }
     }
 }
 

@@ -196,16 +196,6 @@ extension Inspecting {
     }
 }
 
-extension BindingInfo {
-    var sourceID: ObjectID { ObjectID(vhost: vhost, name: source) }
-    var destinationID: ObjectID { ObjectID(vhost: vhost, name: destination) }
-
-    /// All bindings that lead where this one leads.
-    var destinationScope: BindingScope {
-        destinationType == .queue ? .toQueue(destinationID) : .toExchange(destinationID)
-    }
-}
-
 extension BindingScope {
     /// The queue or exchange; for a whole vhost its name is empty.
     fileprivate var end: ObjectID {
