@@ -48,6 +48,7 @@ public struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
     public var hasExternalLogin = false
     /// The proxy to connect through, as `ProxyRules` has chosen it for the host; nil for a direct connection.
     public var proxy: ProxyServer?
+    public var hooks: ConnectionHooks?
 
     /// Address and login from their parts.
     public init(host: String, port: Int, user: String, password: String, virtualHost: String = "/", tls: TLS? = nil) {

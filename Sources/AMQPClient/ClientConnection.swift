@@ -33,6 +33,10 @@ public final class ClientConnection: Sendable {
         _ uri: AMQPURI, on group: (any EventLoopGroup)? = nil, heartbeatSeconds: UInt16 = 10,
         greeting: ClientGreeting = ClientGreeting()
     ) async throws(ClientError) -> ClientConnection {
+        if let reason = uri.hooks?.obstacle() { throw .unreachable("\(uri): \(reason)") }
+        var current = uri
+        if let token = await uri.hooks?.token?() { current.password = token }
+        let uri = current
         let loop = (group ?? MultiThreadedEventLoopGroup.singleton).next()
         // Unreadable TLS files fail before anything is connected.
         if let tls = uri.tls { _ = try tls.handler(host: uri.host, isProxied: uri.proxy != nil) }
@@ -63,7 +67,9 @@ public final class ClientConnection: Sendable {
                 }
                 .connect(host: uri.proxy?.host.text ?? uri.host, port: uri.proxy?.port ?? uri.port).get()
             let properties = try await wire.opened.get()
-            return ClientConnection(channel: channel, wire: wire, serverProperties: properties)
+            let connection = ClientConnection(channel: channel, wire: wire, serverProperties: properties)
+            if let token = uri.hooks?.token { connection.renew(uri.password, with: token) }
+            return connection
         } catch let error as ClientError {
             throw error
         } catch {
@@ -75,6 +81,23 @@ public final class ClientConnection: Sendable {
             loop.execute { wire.end(failure) }
             throw failure
         }
+    }
+
+    /// Sends each new token to the broker until the connection ends. RabbitMQ closes a connection whose token has expired,
+    /// and counts that as a failed delivery of every message that it holds (RabbitMQ, "OAuth 2.0": token expiration).
+    private func renew(_ first: String, with token: @escaping @Sendable () async -> String?) {
+        let renewal = Task { [wire] in
+            var sent = first
+            while true {
+                try await Task.sleep(for: .seconds(1))
+                guard let new = await token(), new != sent else { continue }
+                sent = new
+                wire.eventLoop.execute {
+                    wire.send(ConnectionUpdateSecret(newSecret: Array(new.utf8), reason: "token refresh"), on: 0)
+                }
+            }
+        }
+        channel.closeFuture.whenComplete { _ in renewal.cancel() }
     }
 
     /// Opens a channel.

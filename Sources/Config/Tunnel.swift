@@ -37,6 +37,8 @@ package final class Tunnel: Sendable {
     /// The ports that the command must open, and all that the context expects behind the tunnel.
     private let ports: (awaited: [LocalPort], all: [LocalPort])
     private let listener = Mutex<(@Sendable (Event) -> Void)?>(nil)
+    /// The last run of the command that opened the port.
+    private let current = Mutex<TunnelProcess?>(nil)
 
     private init(_ context: Context) {
         command = TunnelProcess.command(for: context)
@@ -57,6 +59,12 @@ package final class Tunnel: Sendable {
         let result = await opening.value
         if case .failure = result { tunnels.withLock { if $0[context.name] == opening { $0[context.name] = nil } } }
         return try result.get()
+    }
+
+    /// Why nothing may be sent to the tunnel's ports now; nil while its command runs. Once the command has ended, any
+    /// program may listen there, including a tunnel to another broker.
+    @Sendable package func obstacle() -> String? {
+        current.withLock { $0?.hasEnded == false } ? nil : "its tunnel is down"
     }
 
     /// Replaces the receiver of events.
@@ -103,7 +111,10 @@ package final class Tunnel: Sendable {
         let (process, deadline) = (TunnelProcess(command), ContinuousClock.now + Self.startLimit)
         let awaited = ports.awaited.map(\.description).joined(separator: " or ")
         while !process.hasEnded {
-            if ports.awaited.contains(where: \.isOpen) { return process }
+            if ports.awaited.contains(where: \.isOpen) {
+                current.withLock { $0 = process }
+                return process
+            }
             guard .now < deadline, (try? await Task.sleep(for: .milliseconds(50))) != nil else {
                 process.kill()
                 throw Failure(
@@ -179,6 +190,7 @@ private final class TunnelProcess: Sendable {
             state.group.withLock { $0 = execution.processIdentifier.value }
             groups.withLock { _ = $0.insert(execution.processIdentifier.value) }
         }
+        state.hasEnded.store(true, ordering: .relaxed)
         // A child of the command may still hold the port.
         if let group = state.group.withLock({ $0.take() }) {
             Foundation.kill(-group, SIGKILL)

@@ -68,10 +68,13 @@ final class NodeLinks: Sendable {
     private let tls: TLSConfiguration
     private let proxies: ProxyRules
 
-    init(_ url: EndpointURL, credentials: Credentials, tls: TLSConfiguration, proxy: ProxyServer?, proxies: ProxyRules)
-    {
-        status = Transport(url, credentials: credentials, limits: Self.statusLimits, tls: tls, proxy: proxy)
-        own = Transport(url, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy)
+    init(
+        _ url: EndpointURL, credentials: Credentials, tls: TLSConfiguration, proxy: ProxyServer?, proxies: ProxyRules,
+        obstacle: @escaping RemoteEndpoint.Obstacle
+    ) {
+        status = Transport(
+            url, credentials: credentials, limits: Self.statusLimits, tls: tls, proxy: proxy, obstacle: obstacle)
+        own = Transport(url, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy, obstacle: obstacle)
         (self.tls, self.proxies) = (tls, proxies)
     }
 
@@ -96,7 +99,9 @@ final class NodeLinks: Sendable {
             else { continue }
             do {
                 let proxy = try proxies.proxy(for: address.hostName, isEncrypted: url.isEncrypted)
-                let link = Transport(address, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy)
+                let link = Transport(
+                    address, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy,
+                    obstacle: own.obstacle)
                 others.withLock { if $0[node] != nil || $0.count < Self.maxNeighbours { $0[node] = link } }
             } catch {
                 // The proxy for this host is misconfigured: the node has no heartbeat, and the console says so.

@@ -16,6 +16,9 @@ import Synchronization
 /// At most two reads and two changes are in flight; more wait. Redirects are not followed, so credentials reach no
 /// other origin.
 public final class RemoteEndpoint: Inspecting, Administering {
+    /// Returns why no request may be sent now, such as a tunnel that is down; nil if there is no such reason.
+    public typealias Obstacle = @Sendable () -> String?
+
     /// Where it is, without userinfo.
     public let address: String
     let transport: Transport
@@ -36,7 +39,8 @@ public final class RemoteEndpoint: Inspecting, Administering {
     public init(
         _ url: EndpointURL, credentials: Credentials, limits: RemoteLimits = RemoteLimits(),
         metrics: MetricsAddresses = .listeners,
-        allowInsecure: Bool = false, tls: ClientTLSFiles = ClientTLSFiles(), proxies: ProxyRules = .environment
+        allowInsecure: Bool = false, tls: ClientTLSFiles = ClientTLSFiles(), proxies: ProxyRules = .environment,
+        obstacle: @escaping Obstacle = { nil }
     ) throws(ConfigurationError) {
         guard url.isEncrypted || proxies.isPrivate(url.hostName) || allowInsecure else {
             throw .insecure(address: url.address)
@@ -45,13 +49,15 @@ public final class RemoteEndpoint: Inspecting, Administering {
         let tls = try tls.configuration()
         let proxy: ProxyServer?
         do { proxy = try proxies.proxy(for: url.hostName, isEncrypted: url.isEncrypted) } catch { throw .proxy(error) }
-        transport = Transport(url, credentials: credentials, limits: limits, tls: tls, proxy: proxy)
-        scraper = MetricsScraper(metrics, management: url, tls: tls, proxies: proxies)
-        links = NodeLinks(url, credentials: credentials, tls: tls, proxy: proxy, proxies: proxies)
+        transport = Transport(url, credentials: credentials, limits: limits, tls: tls, proxy: proxy, obstacle: obstacle)
+        scraper = MetricsScraper(metrics, management: url, tls: tls, proxies: proxies, obstacle: obstacle)
+        links = NodeLinks(url, credentials: credentials, tls: tls, proxy: proxy, proxies: proxies, obstacle: obstacle)
     }
 
     /// The proxy that the requests take; nil if they take none.
     public var proxy: ProxyServer? { transport.proxy }
+
+    package var obstacle: Obstacle { transport.obstacle }
 
     /// Ends all requests and closes the connections. The endpoint cannot be used afterwards.
     public func shutdown() async {

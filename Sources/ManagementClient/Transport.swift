@@ -49,6 +49,7 @@ final class Transport: Sendable {
     let limits: RemoteLimits
     let url: EndpointURL
     let proxy: ProxyServer?
+    let obstacle: RemoteEndpoint.Obstacle
     /// Nil for a server that gets no login.
     private let credentials: Credentials?
     private let reading: HTTPClient
@@ -59,8 +60,10 @@ final class Transport: Sendable {
     /// `tls` says who may sign the server's certificate, by default the system's authorities, and has the client's own.
     init(
         _ url: EndpointURL, credentials: Credentials?, limits: RemoteLimits,
-        tls: TLSConfiguration = .makeClientConfiguration(), proxy: ProxyServer?
+        tls: TLSConfiguration = .makeClientConfiguration(), proxy: ProxyServer?,
+        obstacle: @escaping RemoteEndpoint.Obstacle = { nil }
     ) {
+        self.obstacle = obstacle
         self.proxy = proxy
         self.url = url
         self.limits = limits
@@ -138,6 +141,7 @@ final class Transport: Sendable {
     }
 
     private func exchange(_ request: Request, _ authorization: String?) async throws(EndpointError) -> Reply {
+        if let reason = obstacle() { throw .unreachable(address, reason: reason, atProxy: true) }
         do {
             let message = try HTTPClient.Request(
                 url: address + request.path, method: request.method, headers: headers(of: request, authorization),

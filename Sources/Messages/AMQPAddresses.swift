@@ -23,15 +23,19 @@ package struct AMQPAddresses: Sendable {
         _ texts: [String], beside places: [Management], allowsInsecure: Bool, tls: ClientTLSFiles, proxies: ProxyRules
     ) throws {
         (self.places, self.allowsInsecure, self.tls, self.proxies) = (places, allowsInsecure, tls, proxies)
-        guard let (_, url, login) = places.first else { throw ConfigurationError.notAnAddress }
+        guard let (endpoint, url, login) = places.first else { throw ConfigurationError.notAnAddress }
+        let hooks = ConnectionHooks(obstacle: endpoint.obstacle)
         named = try AMQPURI.read(
             texts, user: login.user, password: login.password, allowsInsecure: allowsInsecure, proxies: proxies,
             management: url
-        ).map { $0.using(tls) }
+        ).map { address in
+            var address = address.using(tls)
+            address.hooks = hooks
+            return address
+        }
     }
 
-    /// The addresses that the user gave, or else that of the first endpoint that answers. Ask again for each connection:
-    /// a token in them expires.
+    /// The addresses that the user gave, or else that of the first endpoint that answers.
     package func find() async throws(EndpointError) -> [AMQPURI] {
         guard named.isEmpty || places.first?.credentials.token != nil else { return named }
         let (place, overview) = try await RemoteEndpoint.firstOverview(of: places.map(\.endpoint))
@@ -61,9 +65,11 @@ package struct AMQPAddresses: Sendable {
         // compares the name with the `user-id` of messages, so it must be that of the token's user.
         let user = try await places[place].endpoint.capabilities().user?.name ?? ""
         let password = try await token.value()
+        // If the source of the token fails, the old token serves until it expires.
+        let hooks = ConnectionHooks(obstacle: places[place].endpoint.obstacle) { try? await token.value() }
         return addresses.map { address in
             var address = address
-            if address.user.isEmpty { (address.user, address.password) = (user, password) }
+            if address.user.isEmpty { (address.user, address.password, address.hooks) = (user, password, hooks) }
             return address
         }
     }
@@ -84,7 +90,7 @@ package struct AMQPAddresses: Sendable {
         func uri(_ port: Int, _ tls: AMQPURI.TLS?) -> AMQPURI {
             var uri = AMQPURI(
                 host: host, port: port, user: place.credentials.user, password: place.credentials.password, tls: tls)
-            uri.proxy = place.endpoint.proxy
+            (uri.proxy, uri.hooks) = (place.endpoint.proxy, ConnectionHooks(obstacle: place.endpoint.obstacle))
             return uri
         }
         // If the management API is encrypted, AMQP must be encrypted too.

@@ -84,7 +84,7 @@ struct RemoteTarget {
             let credentials = try token.map(Credentials.init) ?? Self.credentials(plan.login, url, environment)
             let endpoint = try RemoteEndpoint(
                 url, credentials: credentials, metrics: metrics, allowInsecure: plan.allowsInsecure, tls: plan.tls,
-                proxies: plan.proxies)
+                proxies: plan.proxies, obstacle: { [tunnel = plan.tunnel] in tunnel?.obstacle() })
             return (endpoint, url, credentials)
         }
         guard let first = places.first else { throw ConfigurationError.notAnAddress }

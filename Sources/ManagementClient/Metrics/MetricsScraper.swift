@@ -35,11 +35,16 @@ final class MetricsScraper: Sendable {
     private let management: EndpointURL
     private let tls: TLSConfiguration
     private let proxies: ProxyRules
+    private let obstacle: RemoteEndpoint.Obstacle
     private let links = Mutex<[MetricsAddresses.Target: Link]>([:])
     /// The node that has last answered at each address.
     private let places = Mutex<[MetricsAddresses.Target: String]>([:])
 
-    init(_ addresses: MetricsAddresses, management: EndpointURL, tls: TLSConfiguration, proxies: ProxyRules) {
+    init(
+        _ addresses: MetricsAddresses, management: EndpointURL, tls: TLSConfiguration, proxies: ProxyRules,
+        obstacle: @escaping RemoteEndpoint.Obstacle = { nil }
+    ) {
+        self.obstacle = obstacle
         self.addresses = addresses
         self.management = management
         self.tls = tls
@@ -161,7 +166,8 @@ final class MetricsScraper: Sendable {
     private func transport(to url: EndpointURL) -> Result<Transport, Failure> {
         do {
             let proxy = try proxies.proxy(for: url.hostName, isEncrypted: management.isEncrypted)
-            return .success(Transport(url, credentials: nil, limits: Self.limits, tls: tls, proxy: proxy))
+            return .success(
+                Transport(url, credentials: nil, limits: Self.limits, tls: tls, proxy: proxy, obstacle: obstacle))
         } catch {
             return .failure(Failure(reason: "\(error)"))
         }
