@@ -58,12 +58,25 @@ extension Mutation {
                 },
             ],
             perform: { context throws(EndpointError) in
+                if ifEmpty { try await context.endpoint.requireNoMessages(in: id) }
                 try await context.endpoint.deleteQueue(
                     vhost: id.vhost, name: id.name, ifEmpty: ifEmpty, ifUnused: ifUnused)
                 return .accepted
             },
             evidence: .queue(id, exists: false), removes: .queue(id)
         ).offering(ifEmpty || ifUnused ? nil : copy) { $0.delete(inPlaceOf: $1) }
+    }
+}
+
+extension Inspecting {
+    /// The broker's own `if-empty` counts only ready messages. Without statistics, the total of a classic queue is exact.
+    fileprivate func requireNoMessages(in id: QueueID) async throws(EndpointError) {
+        let queue = try await listedQueue(id, withStatistics: false)
+        guard queue.messages != 0 else { return }
+        let counts = both(queue.messagesReady, queue.messagesUnacknowledged).map {
+            "the queue is not empty: \(Figures.exact($0)) ready and \(Figures.exact($1)) unacknowledged"
+        }
+        throw .notBegun("the deletion", reason: counts ?? "the broker does not report whether the queue is empty")
     }
 }
 
