@@ -59,15 +59,11 @@ struct DefinitionsCommand: ParsableCommand {
         @OptionGroup var remote: EndpointOptions
         @OptionGroup var source: SourceOptions
         @Flag(help: "Send the differences.") var yes = false
-        @Option(
-            help: ArgumentHelp(
-                "The name of the context or host, if the broker is locked: one on another machine is.",
-                valueName: "name"))
-        var unlock: String?
+        @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
 
         func run() async throws {
             try await remote.adding(source.addresses).withEndpoint { endpoint, target in
-                if yes { try target.checkAllowed(unlock: unlock.map { [$0] } ?? []) }
+                if yes { try target.checkAllowed(unlock: unlock) }
                 let request = try await source.request()
                 var comparison = try await request.compare(with: endpoint)
                 Main.standardOutput(comparison.lines.joined(separator: "\n"))

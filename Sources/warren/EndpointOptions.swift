@@ -8,6 +8,8 @@ import Terminal
 
 /// The options that name a remote broker.
 struct EndpointOptions: ParsableArguments {
+    static let unlockHelp = ArgumentHelp(
+        "Unlock this context or host. Remote brokers are locked by default.", valueName: "name")
     static let addressHelp = ArgumentHelp(
         "The management API of a RabbitMQ, LavinMQ or Warren: localhost, HOST:PORT or a URL. Give one for each node.",
         valueName: "address")

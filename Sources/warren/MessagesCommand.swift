@@ -113,10 +113,7 @@ struct MessagesCommand: ParsableCommand {
         var only = ""
         @Option(help: ArgumentHelp("At most this many messages.", valueName: "number")) var count: Int?
         @Flag(help: "Do not ask.") var yes = false
-        @Option(
-            help: ArgumentHelp(
-                "The name of each context or host that is locked: one on another machine is.", valueName: "name"))
-        var unlock: [String] = []
+        @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
         @OptionGroup(title: "The broker") var remote: EndpointOptions
 
         func validate() throws {

@@ -24,6 +24,8 @@ struct RecordCommand: AsyncParsableCommand {
     @Flag(help: "Measure confirms through each node, with small quorum queues of its own.")
     var probe = false
 
+    @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
+
     func validate() throws {
         guard (1...1_000).contains(limit) else { throw ValidationError("--limit \(limit): use 1 to 1000 MB") }
     }
@@ -33,13 +35,16 @@ struct RecordCommand: AsyncParsableCommand {
             throw Failure("name a broker after the file: its address, such as localhost, or --context NAME", .usage)
         }
         let broker = try target.broker(DisplayOptions.parse([]))
-        if probe, broker.settings.isReadOnly {
-            throw Failure("--probe declares queues, and this context is read-only", .notPermitted)
+        if probe {
+            do { try target.checkAllowed(unlock: unlock) } catch {
+                throw Failure("--probe declares queues and publishes, but \(error)", .notPermitted)
+            }
         }
         let writer = try RecordingWriter.create(file, limit: limit * 1_000_000)
         do {
             try await StopSignals.run(cleaningUpWithin: .seconds(15), else: "the probe's queues stay for 5 minutes") {
-                try await writer.record(broker, probe: probe, tell: Main.standardOutput)
+                let log = ActionLog.standard(environment: ProcessInfo.processInfo.environment)
+                try await writer.record(broker, probe: probe, log: log, tell: Main.standardOutput)
             }
         } catch is Interrupted {
             // A signal is the usual end of a recording.

@@ -24,9 +24,9 @@ struct Recorder {
 extension RecordingWriter {
     /// Records what the overview of a console would show, until the task is cancelled. Then it closes the file.
     ///
-    /// - Parameter probe: Whether to run the broker's probe.
+    /// - Parameter probe: Whether to run the broker's probe. That is a change, so it is written to `log` first.
     /// - Throws: `EndpointError` if the broker refuses the user or never answers, and ``RecordingError``.
-    public func record(_ broker: ConsoleBroker, probe: Bool, tell: (String) -> Void) async throws {
+    public func record(_ broker: ConsoleBroker, probe: Bool, log: ActionLog, tell: (String) -> Void) async throws {
         let (states, publish) = AsyncStream.makeStream(of: MonitorState.self, bufferingPolicy: .bufferingNewest(64))
         let client = PollingClient(
             endpoints: broker.endpoints, interval: broker.interval,
@@ -39,7 +39,10 @@ extension RecordingWriter {
         // Tasks of their own: after the cancellation the probe still deletes its queues, and reports that.
         let polling = Task { await client.run() }
         defer { polling.cancel() }
-        if probe, let name = state.probeName { await client.probe(broker.probe, named: name) }
+        if probe, let name = state.probeName {
+            try log.append(ActionRecord(.startProbe(name), endpoint: client.endpoint.address, time: Date()))
+            await client.probe(broker.probe, named: name)
+        }
         var failure: (any Error)?
         do {
             for await monitor in states {
