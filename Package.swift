@@ -250,6 +250,7 @@ let package = Package(
         ),
         .testTarget(name: "PatternTests", dependencies: ["Pattern"], swiftSettings: settings),
         .testTarget(name: "PolicyTests", dependencies: ["Policy", "ManagementModel"], swiftSettings: settings),
+        .testTarget(name: "TopologyTests", dependencies: ["Topology", "ManagementModel"], swiftSettings: settings),
         .testTarget(name: "ProxyTests", dependencies: ["Proxy"], swiftSettings: settings),
         .testTarget(
             name: "ManagementModelTests", dependencies: ["ManagementModel", "Pagination"], swiftSettings: settings),
@@ -295,7 +296,7 @@ let package = Package(
             name: "MessagesTests",
             dependencies: [
                 "Messages", "AMQPClient", "AMQPServer", "AMQP", "Auth", "Broker", "ManagementModel", "MessagesModel",
-                "TestSupport",
+                "TestSupport", "Topology",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ],
@@ -339,7 +340,7 @@ let package = Package(
             name: "ConsoleTests",
             dependencies: [
                 "Audit", "Config", "Console", "Monitor", "Terminal", "ManagementModel", "Pattern", "POSIX",
-                "SeededRandom", "Proxy", "TestSupport", "DrillModel", "MessagesModel", "Pagination", "AMQP",
+                "SeededRandom", "Proxy", "TestSupport", "DrillModel", "MessagesModel", "Pagination", "AMQP", "Topology",
             ],
             exclude: ["Goldens"], swiftSettings: settings),
         .testTarget(

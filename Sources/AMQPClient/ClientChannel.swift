@@ -169,20 +169,17 @@ public final class ClientChannel: @unchecked Sendable {
     func receive(_ frame: ParsedFrame) {
         switch frame.type {
         case .method:
-            if frame.payload.count >= 4,
-                UInt32(bigEndian: frame.payload.loadUnaligned(as: UInt32.self)) == BasicDeliver.id.rawValue
-            {
+            let id = frame.payload.count >= 4 ? UInt32(bigEndian: frame.payload.loadUnaligned(as: UInt32.self)) : 0
+            // These three have a routing key, which need not be UTF-8.
+            if id == BasicDeliver.id.rawValue {
                 receiveDeliver(frame.payload)
-            } else if frame.payload.count >= 4,
-                UInt32(bigEndian: frame.payload.loadUnaligned(as: UInt32.self)) == BasicReturn.id.rawValue
-            {
+            } else if id == BasicReturn.id.rawValue {
                 receiveReturn(frame.payload)
-            } else if let method = try? Method.decode(frame.payload) {
-                if case .basicGetOK(let got) = method {
-                    content = PartialContent(tag: got.deliveryTag, isRedelivered: got.redelivered)
-                    keepAddress(UnsafeRawBufferPointer(rebasing: frame.payload.dropFirst(Self.getOKAddressOffset)))
-                }
+            } else if let method = try? id == BasicGetOK.id.rawValue ? readGetOK(frame.payload) : .decode(frame.payload)
+            {
                 receive(method)
+            } else {
+                wire.end(.protocolViolation("a method that cannot be read"))
             }
         case .header:
             guard frame.payload.count >= 12, content != nil else { return }
@@ -198,8 +195,19 @@ public final class ClientChannel: @unchecked Sendable {
         }
     }
 
-    /// In `basic.get-ok`, the exchange and the routing key follow the method id, the tag and the flag `redelivered`.
-    private static let getOKAddressOffset = 4 + 8 + 1
+    private func readGetOK(_ payload: UnsafeRawBufferPointer) throws(WireError) -> Method {
+        var reader = WireReader(payload)
+        _ = try reader.readUInt32()
+        let (tag, isRedelivered) = (try reader.readUInt64(), try reader.readUInt8() != 0)
+        var rest = reader
+        let (exchange, key) = (try reader.readShortBytes(), try reader.readShortBytes())
+        let method = BasicGetOK(
+            deliveryTag: tag, redelivered: isRedelivered, exchange: String(decoding: exchange, as: UTF8.self),
+            routingKey: String(decoding: key, as: UTF8.self), messageCount: try reader.readUInt32())
+        content = PartialContent(tag: tag, isRedelivered: isRedelivered)
+        keepAddress(rest.readRest())
+        return .basicGetOK(method)
+    }
 
     @inline(__always)
     private func receiveDeliver(_ payload: UnsafeRawBufferPointer) {

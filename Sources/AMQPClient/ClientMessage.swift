@@ -15,15 +15,15 @@ public struct ClientMessage {
         self.body = body
     }
 
-    /// The exchange that it was published to, and its routing key there; bytes that are not UTF-8 are replaced.
-    public var published: (exchange: String, routingKey: String) {
+    /// The exchange that it was published to, and its routing key there, which need not be UTF-8.
+    public var published: (exchange: String, routingKey: [UInt8]) {
         var reader = WireReader(address)
         // A name that is cut off counts as empty.
         let exchange = try? reader.readShortBytes()
         let key = try? reader.readShortBytes()
         return (
             exchange.map { String(decoding: $0, as: UTF8.self) } ?? "",
-            key.map { String(decoding: $0, as: UTF8.self) } ?? ""
+            key.map(Array.init) ?? []
         )
     }
 }

@@ -18,9 +18,9 @@ public struct KeptDelivery: Sendable {
 
     /// A delivery made from a saved or listed message. `header` is the payload of a content header. The exchange and the
     /// routing key are cut to 255 bytes each.
-    public init(tag: UInt64, exchange: String, routingKey: String, header: [UInt8], body: [UInt8]) {
+    public init(tag: UInt64, exchange: String, routingKey: [UInt8], header: [UInt8], body: [UInt8]) {
         (self.tag, isRedelivered, self.header, self.body) = (tag, false, header, body)
-        address = [exchange, routingKey].flatMap { [UInt8(clamping: $0.utf8.count)] + $0.utf8.prefix(255) }
+        address = [Array(exchange.utf8), routingKey].flatMap { [UInt8(clamping: $0.count)] + $0.prefix(255) }
     }
 
     /// Passes the delivery to `taker`; its bytes are valid during the call.

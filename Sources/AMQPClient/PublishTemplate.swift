@@ -20,6 +20,15 @@ public struct PublishTemplate: Sendable {
         header = Array(writer.bytes)
     }
 
+    /// Mandatory messages with properties of their own, and a routing key of at most 255 bytes that need not be UTF-8.
+    public init(exchange: String, key: [UInt8]) {
+        let template = PublishTemplate(exchange: exchange, routingKey: "", mandatory: true)
+        // The method ends with the empty key and the flags.
+        method =
+            template.method.dropLast(2) + [UInt8(clamping: key.count)] + key.prefix(255) + template.method.suffix(1)
+        header = template.header
+    }
+
     @inline(__always)
     func write(
         _ body: UnsafeRawBufferPointer, channel: UInt16, frameMax: UInt32, into writer: inout WireWriter

@@ -38,6 +38,8 @@ package struct Context: Hashable, Sendable {
     package var refresh: Duration?
     /// The names of the queues that are meant to lose messages; `*` stands for any text.
     package var lossyQueues: [String] = []
+    /// Whether Warren may write messages to the disk by itself: safety copies, and the copy of a purge.
+    package var allowsCopies = true
     /// Which proxy the connections take.
     package var proxies = ProxyRules.environment
     /// The command that opens the ``Tunnel``: program and arguments, or a single text for a shell; empty for none.

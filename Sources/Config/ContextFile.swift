@@ -26,6 +26,7 @@ import Yams
 ///     theme: high-contrast
 ///     refresh: 5          # seconds
 ///     lossy_queues: [prices, "metrics.*"]   # their dropped, expired and refused messages are no problem
+///     copies: false       # default: true, which allows safety copies of messages and the copy of a purge
 /// ```
 ///
 /// Beside `contexts` there may be `notify` (``Notify``). Only the address is required.
@@ -45,6 +46,7 @@ package struct ContextFile: Sendable {
         "url", "urls", "amqp", "user", "password", "password_file", "password_command", "password_env", "vhost",
         "token_file", "token_command", "token_env", "cacertfile", "certfile", "keyfile", "color",
         "metrics", "read_only", "locked", "insecure", "theme", "refresh", "lossy_queues", "proxy", "tunnel_command",
+        "copies",
     ]
 
     /// The user's contexts: those of a file, by default of `$XDG_CONFIG_HOME/warren/config.yaml`; none if that default
@@ -140,7 +142,9 @@ private struct ContextReader {
             isReadOnly: try yaml.flag(given["read_only"], at: path + ".read_only"),
             isLocked: given["locked"] == nil ? nil : try yaml.flag(given["locked"], at: path + ".locked"),
             isInsecure: try yaml.flag(given["insecure"], at: path + ".insecure"), theme: try text("theme"),
-            refresh: try refresh(), lossyQueues: try lossyQueues(), proxies: try proxies(mode: mode),
+            refresh: try refresh(), lossyQueues: try lossyQueues(),
+            allowsCopies: given["copies"] == nil ? true : try yaml.flag(given["copies"], at: path + ".copies"),
+            proxies: try proxies(mode: mode),
             tunnelCommand: try command("tunnel_command", example: "[ssh, -N, -L, '15673:localhost:15672', mq.example]")
                 ?? [])
         if let node = given["tunnel_command"], context.tunnelPorts.awaited.isEmpty {

@@ -12,9 +12,8 @@ import NIOHTTP1
 /// be reached from here.
 ///
 /// The shovel continues when this process ends, and deletes itself when all messages are moved. It cannot select or
-/// copy messages. It never moves to an exchange, because it would lose unroutable messages. It cannot stop at a
-/// queue's limit, and its consumer would delete an auto-delete queue. A message with `CC` headers
-/// is copied to those queues again.
+/// copy messages. It never moves to an exchange, because it would lose unroutable messages. The routing key of each
+/// message becomes the name of the target, and a message with `CC` headers is copied to those queues again.
 public struct ShovelMover: MessageMoving {
     /// Time between two checks of the shovel's progress.
     private static let interval: Duration = .milliseconds(500)
@@ -35,12 +34,8 @@ public struct ShovelMover: MessageMoving {
             // To an exchange, a shovel would drop unroutable messages.
             throw .notBegun("the move", reason: "a shovel only moves all messages, and only to a queue")
         }
-        let plan = try await MovePlan.read(order, at: endpoint)
-        if plan.isSourceAutoDelete {
-            throw .notBegun("the move", reason: "a shovel would delete the auto-delete queue \(order.from.name)")
-        }
-        if !plan.limits.isEmpty {
-            throw .notBegun("the move", reason: "a shovel would not stop at the limit of \(target)")
+        if let reason = try await MovePlan.read(order, at: endpoint).obstacleToShovel {
+            throw .notBegun("the move", reason: reason)
         }
         // The same name at every endpoint, so that there are never two shovels.
         let name = "warren.move.\(UInt32.random(in: .min ... .max))"

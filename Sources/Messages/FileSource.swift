@@ -16,6 +16,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
     private let order: MoveOrder
     private let file: RestoreFile
     private let reader: MessageFileReader
+    private let notes: RestoreNotes
     private let notePath: String
     private var note: Int32
     private let firstLine: Int
@@ -32,16 +33,10 @@ final class FileSource: MoveSource, @unchecked Sendable {
     /// `target` names the broker.
     init(_ file: RestoreFile, _ order: MoveOrder, target: String) throws(MessageFileError) {
         (self.order, self.file, reader) = (order, file, try MessageFileReader(path: file.path))
-        let subject = [reader.identity, target, order.from.vhost, "\(order.target)", order.selection.text]
-        // FNV-1a, because Swift's own hash differs from process to process.
-        let hash = subject.joined(separator: "\n").utf8.reduce(UInt64(0xCBF2_9CE4_8422_2325)) {
-            ($0 ^ UInt64($1)) &* 0x100_0000_01B3
-        }
-        notePath = file.notes + "/" + String(hash, radix: 16)
-        // If this fails, so does the opening.
-        try? FileManager.default.createDirectory(
-            atPath: file.notes, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-        let noted = (try? String(contentsOfFile: notePath, encoding: .utf8)).flatMap(Int.init)
+        let notes = RestoreNotes(file, identity: reader.identity, order, on: target)
+        (self.notes, notePath) = (notes, notes.progressPath)
+        FileManager.default.createPrivateDirectory(file.notes)
+        let noted = notes.nextLine
         firstLine = max(1, file.firstLine ?? noted ?? 1)
         (lastLine, notedLine) = (firstLine - 1, noted ?? 0)
         try reader.skip(to: firstLine)
@@ -59,13 +54,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
 
     func supply(_ run: MoveRun) {
         // Before the window moves on, so that a kill doubles no more than a window.
-        if notedLine != nextLine {
-            let digits = Array(String(1_000_000_000_000 + nextLine).utf8.dropFirst())
-            guard pwrite(note, digits, digits.count, 0) == digits.count else {
-                return run.end(because: MessageFileError(cannot: "write", notePath).description)
-            }
-            notedLine = nextLine
-        }
+        if let problem = noteProgress() { return run.end(because: problem) }
         for _ in 0..<Self.linesPerTurn {
             guard run.takesMore, !isExhausted else { return }
             do throws(MessageFileError) { try next()?.give(to: run.receive) } catch { damage = error.description }
@@ -73,16 +62,29 @@ final class FileSource: MoveSource, @unchecked Sendable {
         run.soon(run.goOn)
     }
 
+    /// Returns why the note could not be written.
+    private func noteProgress() -> String? {
+        guard notedLine != nextLine else { return nil }
+        let digits = Array(String(1_000_000_000_000 + nextLine).utf8.dropFirst())
+        guard pwrite(note, digits, digits.count, 0) == digits.count else {
+            return MessageFileError(cannot: "write", notePath).description
+        }
+        notedLine = nextLine
+        return nil
+    }
+
     private func next() throws(MessageFileError) -> KeptDelivery? {
         guard let message = try reader.next() else {
             isAtEnd = true
             return nil
         }
-        if file.checksQueue, message.queue.name !== order.from.name {
+        let saved = message.queue
+        if saved != QueueID(vhost: file.savedVhost ?? saved.vhost, name: file.savedQueue ?? saved.name) {
             throw MessageFileError(
-                "line \(reader.line) was saved from another queue, \(message.queue.name); go on with --from-line \(reader.line)"
-            )
+                "line \(reader.line) was saved from another queue, \(saved.name) in vhost \(saved.vhost); "
+                    + "go on with --from-line \(reader.line)")
         }
+        if lastLine < firstLine { try notes.recordRestore() }
         var header = WireWriter()
         header.write(UInt32(BasicPublish.id.classID) << 16)
         header.write(UInt64(message.body.count))
@@ -90,7 +92,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
         lastLine = reader.line
         open.append(lastLine)
         return KeptDelivery(
-            tag: UInt64(lastLine), exchange: message.exchange, routingKey: message.routingKey,
+            tag: UInt64(lastLine), exchange: message.exchange, routingKey: message.key,
             header: Array(header.bytes), body: message.body)
     }
 
@@ -110,7 +112,8 @@ final class FileSource: MoveSource, @unchecked Sendable {
     }
 
     func finish(_ tally: inout MoveTally) {
-        (tally.firstLine, tally.problem) = (firstLine, tally.problem ?? damage)
+        let noteProblem = noteProgress()
+        (tally.firstLine, tally.problem) = (firstLine, tally.problem ?? damage ?? noteProblem)
         if isAtEnd, open.isEmpty { unlink(notePath) }
         if !isExhausted || !open.isEmpty { tally.nextLine = nextLine }
         // The next restore publishes these again.

@@ -16,11 +16,10 @@ extension MessageMover: MessageReading {
             return try await connect("the tail", to: order.exchange, at: endpoint, isStream: false) {
                 try await ExchangeTail.begin(order, plan, into: Inbox($0), at: endpoint)
             }
-        case .queue(let id, let count):
-            let queue = try await endpoint.listedQueue(id, withStatistics: false)
-            if queue.type == "stream" { throw .refused("the reading", reason: "\(id.name) is a stream") }
+        case .queue(let id, let count, let safetyCopies):
+            let plan = try await MovePlan.read(.look(at: id, count: count, safetyCopies: safetyCopies), at: endpoint)
             return try await connect("the reading", to: id, at: endpoint, isStream: false) {
-                try await QueueHold(id.name, count: count, isAutoDelete: queue.autoDelete != false, on: $0, mover: self)
+                try await QueueHold(plan, on: $0, mover: self)
             }
         case .stream(let id, let start):
             // Any other queue would ignore the offset, and delete the messages that are acknowledged.

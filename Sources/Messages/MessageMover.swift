@@ -7,9 +7,10 @@ internal import Synchronization
 
 /// Moves messages over AMQP: publishes each at its new place, and acknowledges it at the old one after the confirm.
 ///
-/// Properties and headers stay the same, octet for octet, with three exceptions. The broker's own counters are removed
+/// Properties and headers stay the same, byte for byte, with these exceptions. The broker's own counters are removed
 /// (`x-acquired-count`, `x-delivery-count`). `CC` and `BCC` become `CC-moved` and `BCC-moved`, or the message would be
-/// copied again. A message with another user's `user-id` is not moved, because RabbitMQ refuses it.
+/// copied again. Sending back moves the deaths into ``MoveOrder/previousDeathsHeader``. A message with another user's
+/// `user-id` is not moved, because RabbitMQ refuses it.
 public final class MessageMover: MessageMoving {
     /// Returns the broker's AMQP addresses. Called for each move, because nodes come and go.
     public typealias Addresses = @Sendable () async throws(EndpointError) -> [AMQPURI]
@@ -83,7 +84,7 @@ public final class MessageMover: MessageMoving {
             throw .notBegun("the move", reason: "the messages are not held")
         }
         do throws(EndpointError) {
-            return try await run(order, at: endpoint, hold: nil, to: nil, report: report)
+            return try await run(.read(order, at: endpoint), at: endpoint, hold: nil, to: nil, report: report)
         } catch let failure {
             guard let fallback, order.source == .queue, order.publishes, failure.isOfAddress else { throw failure }
             do throws(EndpointError) {
@@ -94,23 +95,29 @@ public final class MessageMover: MessageMoving {
         }
     }
 
-    /// Moves the messages of a queue to another broker, with the same promises. It takes no more messages than the queue
-    /// has at the start.
+    /// Carries out a plan that was just read, with the same promises. `destination` must be that of the plan.
     public func move(
-        _ order: MoveOrder, at endpoint: any Inspecting, to destination: Destination,
+        _ plan: MovePlan, at endpoint: any Inspecting, to destination: Destination?,
         report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
-        try await run(order, at: endpoint, hold: nil, to: destination, report: report)
+        try await run(plan, at: endpoint, hold: nil, to: destination, report: report)
+    }
+
+    /// See ``MovePlan/read(_:at:to:)``.
+    public func plan(
+        _ order: MoveOrder, at endpoint: any Inspecting, to other: Destination?
+    ) async throws(EndpointError) -> MovePlan {
+        try await MovePlan.read(order, at: endpoint, to: other.map { ($0.endpoint, $0.vhost) })
     }
 
     func run(
-        _ order: MoveOrder, at endpoint: any Inspecting, hold: QueueHold?, to other: Destination?,
+        _ plan: MovePlan, at endpoint: any Inspecting, hold: QueueHold?, to other: Destination?,
         report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
+        let order = plan.order
         if order.listed.contains(where: { $0.isCut || $0.header.isEmpty }) {
             throw .notBegun("the move", reason: "only a part of a message was read")
         }
-        let plan = try await MovePlan.read(order, at: endpoint, to: other.map { ($0.endpoint, $0.vhost) })
         let (loop, own) = (
             MultiThreadedEventLoopGroup.singleton.next(), Destination(self, at: endpoint, vhost: order.from.vhost)
         )
@@ -120,8 +127,7 @@ public final class MessageMover: MessageMoving {
             if order.source == .queue { consuming = try await Self.connect(to: own, on: loop) }
             if order.publishes { publishing = try await Self.connect(to: other ?? own, on: loop) }
             let run = try await MoveRun.prepare(
-                order, plan, consuming: consuming, hold: hold, publishing: publishing, isAway: other != nil, on: loop,
-                report: report)
+                plan, consuming: consuming, hold: hold, publishing: publishing, on: loop, report: report)
             result = .success(await run.run())
         } catch {
             result = .failure(EndpointError(ending: "the move", error) ?? .unreachable("AMQP", reason: "\(error)"))

@@ -14,9 +14,6 @@ struct MoveLedger {
         let multiple: Bool
     }
 
-    /// Why a message stays.
-    enum Reason: Hashable { case unselected, foreign, unroutable, surplus }
-
     private enum State: Hashable {
         /// It was published, and is unanswered or confirmed.
         case taken
@@ -35,6 +32,8 @@ struct MoveLedger {
         let fingerprint: Int
         var state = State.taken
         var isAnswered = false
+
+        var isWaiting: Bool { state == .taken && !isAnswered }
     }
 
     /// Published messages that are not settled in their queue, in order.
@@ -69,16 +68,12 @@ struct MoveLedger {
     /// Whether deliveries are held that must be requeued.
     var holdsAny: Bool { firstHeld != nil }
 
-    /// A delivery stays in its queue; it is held until the end.
-    mutating func hold(_ tag: UInt64, _ reason: Reason) {
+    /// A delivery stays in its queue; it is held until the end. Without a reason it came after the move had enough.
+    mutating func hold(_ tag: UInt64, _ reason: StayReason?) {
         firstHeld = min(firstHeld ?? tag, tag)
-        if reason != .surplus { tally.seen += 1 }
-        switch reason {
-        case .unselected: tally.unselected += 1
-        case .foreign: tally.foreign += 1
-        case .unroutable: tally.unroutable += 1
-        case .surplus: break
-        }
+        guard let reason else { return }
+        tally.seen += 1
+        tally.staying[reason, default: 0] += 1
     }
 
     /// A delivery was published at its new place. The fingerprint identifies it if the broker returns it.
@@ -90,15 +85,18 @@ struct MoveLedger {
     }
 
     /// The broker returned a message because no queue takes it; its confirm follows. Returns false if no published
-    /// message has this fingerprint: any of them may be the returned one, so all that have no answer must stay.
+    /// message has this fingerprint.
     mutating func comeBack(fingerprint: Int) -> Bool {
-        func waits(_ message: Published) -> Bool { message.state == .taken && !message.isAnswered }
-        if let place = published.firstIndex(where: { waits($0) && $0.fingerprint == fingerprint }) {
-            stay(place, .returned)
-            return true
+        guard let place = published.firstIndex(where: { $0.isWaiting && $0.fingerprint == fingerprint }) else {
+            return false
         }
-        for place in published.indices where waits(published[place]) { stay(place, .unsure) }
-        return false
+        stay(place, .returned)
+        return true
+    }
+
+    /// All messages that have no answer yet stay in their queue, whatever the answer will be.
+    mutating func doubtUnanswered() {
+        for place in published.indices where published[place].isWaiting { stay(place, .unsure) }
     }
 
     /// The new place confirmed or refused the message with this number, or with `multiple` all up to it. Returns the
@@ -156,7 +154,7 @@ struct MoveLedger {
             if next.state == .settled { continue }
             guard next.state == .taken else {
                 firstHeld = min(firstHeld ?? next.tag, next.tag)
-                if next.state == .returned { tally.unroutable += 1 }
+                if next.state == .returned { tally.staying[.unroutable, default: 0] += 1 }
                 if next.state == .unsure { tally.unsure += 1 }
                 continue
             }

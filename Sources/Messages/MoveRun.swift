@@ -1,8 +1,10 @@
 internal import AMQP
 internal import AMQPClient
+internal import Foundation
 internal import ManagementModel
 internal import MessagesModel
 internal import NIOCore
+internal import Topology
 
 /// One move from a source to a target: a message is acknowledged at the one only after the other has confirmed it.
 ///
@@ -26,7 +28,12 @@ final class MoveRun: @unchecked Sendable {
         var cutShort: String?
     }
 
+    /// The plan's order, with the count that the source and the target allow.
     private let order: MoveOrder
+    private var router: MoveRouter
+    private let safety: SafetyCopy
+    /// See ``MovePlan/notableTexts``; nil if the properties of every message are decoded.
+    private let notableTexts: [[UInt8]]?
     private let source: any MoveSource
     private let target: any MoveTarget
     private let loop: any EventLoop
@@ -47,17 +54,22 @@ final class MoveRun: @unchecked Sendable {
     private var failure: ClientError?
     private var problem: String?
     /// Deliveries that arrived while the window or the target was full.
-    private var postponed = CircularBuffer<KeptDelivery>()
+    private var postponed = CircularBuffer<(delivery: KeptDelivery, message: ReadMessage)>()
+    /// The messages that the source has given, and how many were sent back to each queue.
+    private var received = 0
+    private var destinations: [ExactName: Int] = [:]
     private var reported: MoveTally?
     private var waiter: (isOver: @Sendable () -> Bool, continuation: CheckedContinuation<Void, Never>)?
     private var properties = WireWriter()
 
     init(
-        _ order: MoveOrder, from source: any MoveSource, to target: any MoveTarget, publishing: Publishing?,
-        on loop: any EventLoop, report: @escaping @Sendable (MoveTally) -> Void
+        _ order: MoveOrder, _ plan: MovePlan, from source: any MoveSource, to target: any MoveTarget,
+        publishing: Publishing?, safety: SafetyCopy, on loop: any EventLoop,
+        report: @escaping @Sendable (MoveTally) -> Void
     ) {
         (self.order, self.source, self.target, self.publishing) = (order, source, target, publishing)
-        (self.loop, self.report) = (loop, report)
+        (self.loop, self.report, self.safety, router) = (loop, report, safety, MoveRouter(plan))
+        notableTexts = plan.readsAllProperties ? nil : plan.notableTexts.map { Array($0.utf8) }
         ledger = MoveLedger(keeps: order.keeps, allowance: source.allowance)
     }
 
@@ -89,15 +101,18 @@ final class MoveRun: @unchecked Sendable {
             // process ends are at both places.
             await onLoop { [self] in acknowledge(ledger.deliveriesEnded()) }
             await wait { [self] in ledger.unanswered == 0 || hasWaitedEnough }
-            let requeues = await onLoop { [self] in
+            let held = await onLoop { [self] in
                 acknowledge(ledger.deliveriesEnded())
-                return ledger.unanswered == 0 && ledger.holdsAny
+                return ledger.unanswered == 0 && ledger.holdsAny ? received - (order.keeps ? 0 : ledger.tally.moved) : 0
             }
-            try await source.end(requeues: requeues)
+            try await source.end(puttingBack: held, safety)
         } catch {
             await onLoop { [self] in fail(error) }
         }
-        return await onLoop { [self] in finish() }
+        var (tally, meter) = await onLoop { [self] in (finish(), publishing?.meter) }
+        await target.finish()
+        if let risk = await safety.finish(meter: meter) { tally.atRisk = [risk] }
+        return tally
     }
 
     // MARK: For the source and the target
@@ -106,13 +121,33 @@ final class MoveRun: @unchecked Sendable {
     var takesMore: Bool { hasBegun && wantsMore && !isFull && postponed.isEmpty && target.isWritable }
 
     func receive(_ delivery: ClientChannel.Delivery) {
+        received += 1
+        let message = read(delivery.message)
+        if order.source == .queue {
+            safety.add(delivery, whenReturned: router.plan.losses(returning: message, isHeld: order.keeps))
+        }
         let mustWait = isTaking && (isFull || !postponed.isEmpty)
-        if mustWait || !handle(delivery) { postponed.append(KeptDelivery(delivery)) }
+        if mustWait || !handle(delivery, message) { postponed.append((KeptDelivery(delivery), message)) }
         steer()
     }
 
     /// The target has confirmed or refused a message; with `multiple`, all up to it.
     func answer(_ number: UInt64, multiple: Bool, isConfirm: Bool) {
+        guard safety.guardsTarget else { return settle(number, multiple: multiple, isConfirm: isConfirm) }
+        // A message that the target could drop leaves its queue only once its copy is on the disk.
+        safety.flush { [self] failure in
+            soon { [self] in
+                if let failure {
+                    ledger.doubtUnanswered()
+                    end(because: failure.description)
+                }
+                settle(number, multiple: multiple, isConfirm: isConfirm)
+                goOn()
+            }
+        }
+    }
+
+    private func settle(_ number: UInt64, multiple: Bool, isConfirm: Bool) {
         guard !isFinished else { return }
         heardAt = .now()
         acknowledge(ledger.answer(number, multiple: multiple, isConfirm: isConfirm))
@@ -123,19 +158,29 @@ final class MoveRun: @unchecked Sendable {
     func comeBack(_ message: ClientMessage) {
         // Behind class, weight and size of the body.
         let properties = UnsafeRawBufferPointer(rebasing: message.header.dropFirst(12))
-        let isKnown = ledger.comeBack(fingerprint: fingerprint(message.published.routingKey, properties, message.body))
+        if let fingerprint = fingerprint(message.published.routingKey, properties, message.body),
+            ledger.comeBack(fingerprint: fingerprint)
+        {
+            return
+        }
+        // Any message without an answer may be the returned one.
+        ledger.doubtUnanswered()
+        switch order.target {
         // LavinMQ also returns a message that a full queue refuses.
-        if case .queue(let name) = order.target { return end(because: "the queue '\(name)' is gone or full") }
-        if !isKnown { end(because: "a message came back that looks like none of those that were sent") }
+        case .queue(let name): end(because: "the queue '\(name)' is gone or full, or its bindings have changed")
+        case .origin: end(because: "a queue that messages go back to is gone or full, or its bindings have changed")
+        default: end(because: "a message came back that looks like none of those that were sent")
+        }
     }
 
     /// Takes the postponed deliveries that can go now, and asks for more.
     @Sendable func goOn() {
         guard !isFinished else { return }
-        while !isFull, shortage == nil, let next = postponed.first {
-            next.give { if handle($0) { postponed.removeFirst() } }
+        while !isFull, shortage == nil, let (next, message) = postponed.first {
+            next.give { if handle($0, message) { postponed.removeFirst() } }
         }
         source.supply(self)
+        safety.flushIfNeeded { [self] failure in soon { [self] in end(because: failure.description) } }
         // A queue that was just found full is measured again at the next tick.
         if shortage?.reason == nil { measure() }
         steer()
@@ -171,17 +216,35 @@ final class MoveRun: @unchecked Sendable {
     /// Whether the window is full: its messages may be at both places if the process is killed.
     private var isFull: Bool { ledger.unsettled >= MoveOrder.window }
 
+    /// Decodes as much of a message as the plan needs.
+    private func read(_ message: ClientMessage) -> ReadMessage {
+        if let notableTexts, let scan = try? ContentHeaderScan(payload: message.header), scan.expiration == nil,
+            !scan.hasAddresses, !notableTexts.contains(where: message.header.has)
+        {
+            return ReadMessage(addressOf: message)
+        }
+        return ReadMessage(message, keptBytes: order.selection.isEmpty ? 0 : .max)
+    }
+
+    /// A delivery stays in its queue. See ``MoveLedger/hold(_:_:)``.
+    private func hold(_ delivery: ClientChannel.Delivery, _ message: ReadMessage, _ reason: StayReason?) {
+        ledger.hold(delivery.tag, reason)
+        if order.source == .queue {
+            safety.add(delivery, whenReturned: router.plan.losses(returning: message, isHeld: true))
+        }
+    }
+
     /// Passes a delivery on, or holds it. Returns false if it must wait for room at the target.
-    private func handle(_ delivery: ClientChannel.Delivery) -> Bool {
+    private func handle(_ delivery: ClientChannel.Delivery, _ message: ReadMessage) -> Bool {
         do throws(WireError) {
-            if !isTaking || ledger.taken >= order.count || holdsAll {
-                ledger.hold(delivery.tag, .surplus)
-            } else if let reason = try passOn(delivery) {
-                ledger.hold(delivery.tag, reason)
+            if !isTaking || ledger.taken >= order.count || holdsAll || hasSeenAll {
+                hold(delivery, message, nil)
+            } else if let reason = try passOn(delivery, message) {
+                hold(delivery, message, reason)
                 source.passOver(delivery.tag)
             }
         } catch {
-            ledger.hold(delivery.tag, .unroutable)
+            hold(delivery, message, .unroutable)
             end(because: "a message has properties that cannot be read")
         }
         guard isTaking, let shortage else {
@@ -196,76 +259,74 @@ final class MoveRun: @unchecked Sendable {
 
     /// Measures the queue that lacks room, once all published messages count in its length.
     private func measure() {
-        guard wantsMore, !isMeasuring, ledger.unanswered == 0, let queue = shortage?.queue, let publishing else {
+        guard wantsMore, !isMeasuring, ledger.unanswered == 0, let request = shortage?.request, let publishing else {
             return
         }
         isMeasuring = true
-        Task { [self, meter = publishing.meter, withBytes = publishing.room.needsBytes(of: queue)] in
+        Task { [self, meter = publishing.meter] in
             do throws(EndpointError) {
-                let length = try await meter.measure(queue, withBytes: withBytes)
+                let length = try await meter.measure(request)
                 soon { [self] in
-                    self.publishing?.room.record(length, of: queue)
+                    self.publishing?.room.record(length, for: request)
                     (isMeasuring, shortage) = (false, nil)
                     goOn()
                 }
             } catch {
-                let reason = if case .notBegun(_, let reason) = error { reason } else { error.message }
-                soon { [self] in if wantsMore { end(because: reason) } }
+                soon { [self] in if wantsMore { end(because: error.reason) } }
             }
         }
     }
 
     /// Gives a message to the target; returns the reason if it stays. Sets `shortage` if it must wait.
-    private func passOn(_ delivery: ClientChannel.Delivery) throws(WireError) -> MoveLedger.Reason? {
-        let message = delivery.message
-        let claimed = try ContentHeaderScan(payload: message.header).userID
-        let read = order.selection.isEmpty && order.target != .origin ? nil : ReadMessage(message)
-        if let read, !order.selection.matches(read) { return .unselected }
-        if let claimed, let publishing, publishing.user.map({ claimed.elementsEqual($0.utf8) }) != true {
-            return .foreign
+    private func passOn(_ delivery: ClientChannel.Delivery, _ message: ReadMessage) throws(WireError) -> StayReason? {
+        let placement: Placement
+        switch router.decide(message) {
+        case .stays(let reason): return reason
+        case .goes(let decided): placement = decided
         }
-        let place: Place
-        switch order.target {
-        case .queue(let name): place = ("", name)
-        case .exchange(let name): place = (name, message.published.routingKey)
-        case .file, .nowhere: place = (message.published.exchange, message.published.routingKey)
-        case .origin:
-            guard let origin = read?.origin, origin !== order.from.name, origin.utf8.count <= 255 else {
-                return .unroutable
-            }
-            place = ("", origin)
+        let header = delivery.message.header
+        if let publishing, let claimed = try ContentHeaderScan(payload: header).userID,
+            publishing.user.map({ claimed.elementsEqual($0.utf8) }) != true
+        {
+            return .foreignUser
         }
-        let body = order.body
+        let blindCopyBytes = try rewriteProperties(of: header, message, for: placement)
         shortage = publishing?.room.reserve(
-            exchange: place.exchange, key: place.key, headerBytes: message.header.count,
-            bodyBytes: body?.count ?? message.body.count)
+            in: placement.limits, propertyBytes: properties.count - blindCopyBytes,
+            bodyBytes: order.body?.count ?? delivery.body.count)
         guard shortage == nil else { return nil }
-        properties.reset()
-        try ContentHeader.rewriteProperties(of: message.header, into: &properties, Self.change)
+        safety.add(delivery, whenAdded: router.plan.losses(adding: message, at: placement), to: placement.queues)
+        if order.target == .origin { destinations[placement.queues[0].queue.name.exact, default: 0] += 1 }
         func put(_ body: UnsafeRawBufferPointer) {
-            ledger.publish(delivery.tag, fingerprint: fingerprint(place.key, properties.bytes, body))
-            target.put(place, properties: properties.bytes, body: body, for: self)
+            ledger.publish(delivery.tag, fingerprint: fingerprint(placement.key, properties.bytes, body) ?? 0)
+            target.put(placement, properties: properties.bytes, body: body, for: self)
         }
-        if let body { body.withUnsafeBytes(put) } else { put(message.body) }
+        if let body = order.body { body.withUnsafeBytes(put) } else { put(delivery.body) }
         return nil
     }
 
-    /// Drops the broker's own counters, which would go on counting in the new queue; RabbitMQ 4.3 counts every read.
-    /// Renames `CC`, which would send the message to other queues again (RabbitMQ, "Sender-Selected Distribution"). The
-    /// new names sort as the old ones do: RabbitMQ 4 sorts headers, and a returned message must look as it was sent.
-    private static func change(_ name: UnsafeRawBufferPointer) -> HeaderChange {
-        switch name.count {
-        case 2 where name.elementsEqual("CC".utf8): .rename("CC-moved")
-        case 3 where name.elementsEqual("BCC".utf8): .rename("BCC-moved")
-        case 16 where name.elementsEqual("x-acquired-count".utf8) || name.elementsEqual("x-delivery-count".utf8): .drop
-        default: .keep
-        }
+    /// Writes the properties to publish into ``properties``. Returns how many of their bytes the broker takes off again.
+    private func rewriteProperties(
+        of header: UnsafeRawBufferPointer, _ message: ReadMessage, for placement: Placement
+    ) throws(WireError) -> Int {
+        var added = FieldTable()
+        let deaths =
+            order.target == .origin
+            ? message.properties.headers?.pairs.filter { ReadMessage.isDeathHeader($0.name) } : nil
+        if let deaths, !deaths.isEmpty { added[MoveOrder.previousDeathsHeader] = .table(FieldTable(deaths)) }
+        let change = added.isEmpty ? HeaderChange.forRepublishing : HeaderChange.forSendingBack
+        if let queue = placement.blindCopy { added["BCC"] = .array([.string(queue)]) }
+        properties.reset()
+        try ContentHeader.rewriteProperties(of: header, into: &properties, adding: added, change)
+        // The name with its length, then the type and the length of the array and of the string.
+        return placement.blindCopy.map { 4 + 2 * 5 + $0.utf8.count } ?? 0
     }
 
-    /// By which a returned message is known. Only a broker returns any.
-    private func fingerprint(_ key: String, _ properties: UnsafeRawBufferPointer, _ body: UnsafeRawBufferPointer) -> Int
+    /// By which a returned message is known. Only an exchange may return some messages and take others.
+    private func fingerprint(_ key: RoutingKey, _ properties: UnsafeRawBufferPointer, _ body: UnsafeRawBufferPointer)
+        -> Int?
     {
-        guard order.publishes else { return 0 }
+        guard case .exchange = order.target else { return nil }
         var hasher = Hasher()
         hasher.combine(key)
         hasher.combine(bytes: properties)
@@ -274,7 +335,10 @@ final class MoveRun: @unchecked Sendable {
     }
 
     private func acknowledge(_ acknowledgements: [MoveLedger.Acknowledgement]) {
-        for one in acknowledgements { source.acknowledge(one.tag, multiple: one.multiple) }
+        for one in acknowledgements {
+            source.acknowledge(one.tag, multiple: one.multiple)
+            safety.markLeft(one.tag, multiple: one.multiple)
+        }
     }
 
     /// Reads the queue only while the new place keeps up.
@@ -283,7 +347,7 @@ final class MoveRun: @unchecked Sendable {
     private func stopTaking() {
         isTaking = false
         ledger.holdAcknowledgements()
-        while let next = postponed.popFirst() { ledger.hold(next.tag, .surplus) }
+        while let (next, message) = postponed.popFirst() { next.give { hold($0, message, nil) } }
         steer()
         heardAt = .now()
     }
@@ -293,7 +357,7 @@ final class MoveRun: @unchecked Sendable {
         ledger.abandon()
         var tally = ledger.tally
         tally.problem = problem ?? failure.map { "\($0)" } ?? (tally.seen >= order.count ? publishing?.cutShort : nil)
-        target.finish()
+        if tally.moved == destinations.values.reduce(0, +) { tally.destinations = destinations }
         source.finish(&tally)
         return tally
     }
@@ -308,7 +372,13 @@ final class MoveRun: @unchecked Sendable {
     private var hasEnough: Bool {
         if isStopped || failure != nil || problem != nil || ledger.taken >= order.count { return true }
         if source.isExhausted, postponed.isEmpty { return true }
-        return order.holdsMessages ? holdsAll : order.source == .queue && ledger.tally.seen >= order.count
+        return holdsAll || hasSeenAll
+    }
+
+    /// Whether as many messages were looked at as the order allows. With a selection, that is all that were ready at the
+    /// beginning: later ones may be those that were just moved, and have failed again.
+    private var hasSeenAll: Bool {
+        source.readyAtStart.map { ledger.tally.seen >= (order.selection.isEmpty ? order.count : $0) } ?? false
     }
 
     /// Whether as many messages are held as may be.
@@ -345,5 +415,17 @@ final class MoveRun: @unchecked Sendable {
         }
         wake()
         loop.scheduleTask(in: Self.reportInterval) { [self] in tick() }
+    }
+}
+
+extension UnsafeRawBufferPointer {
+    /// `contains` for a text that is not empty, with the C library's fast search.
+    fileprivate func has(_ text: [UInt8]) -> Bool {
+        guard var start = baseAddress, let end = baseAddress?.advanced(by: count - text.count + 1) else { return false }
+        while start < end, let found = memchr(start, Int32(text[0]), end - start) {
+            if memcmp(found, text, text.count) == 0 { return true }
+            start = UnsafeRawPointer(found) + 1
+        }
+        return false
     }
 }

@@ -10,6 +10,8 @@ protocol MoveSource: AnyObject, Sendable {
     var allowance: Int? { get }
     /// Whether it has nothing more to give.
     var isExhausted: Bool { get }
+    /// How many messages a queue had ready when the move began; nil for any other source.
+    var readyAtStart: Int? { get }
 
     func begin(for run: MoveRun) async throws(ClientError)
     /// Passes messages to ``MoveRun/receive(_:)`` while the run takes more.
@@ -24,20 +26,21 @@ protocol MoveSource: AnyObject, Sendable {
     func acknowledge(_ tag: UInt64, multiple: Bool)
     /// A message stays, and another try would not change that.
     func passOver(_ tag: UInt64)
-    /// Returns once the acknowledgements have arrived. With `requeues`, the other messages go back.
-    func end(requeues: Bool) async throws(ClientError)
+    /// Returns once the acknowledgements have arrived. The `held` other messages go back to their queue.
+    func end(puttingBack held: Int, _ safety: SafetyCopy) async throws(ClientError)
     /// Forgets the run, and adds what only the source knows.
     func finish(_ tally: inout MoveTally)
 }
 
 extension MoveSource {
     var allowance: Int? { nil }
+    var readyAtStart: Int? { nil }
     func begin(for run: MoveRun) async throws(ClientError) {}
     func steer(isReading: Bool) {}
     func tick(_ run: MoveRun) {}
     func stop(for run: MoveRun) async throws(ClientError) {}
     func passOver(_ tag: UInt64) {}
-    func end(requeues: Bool) async throws(ClientError) {}
+    func end(puttingBack held: Int, _ safety: SafetyCopy) async throws(ClientError) {}
 }
 
 /// The messages of a queue, from a consumer. An auto-delete queue is read with `basic.get`: the broker would delete it
@@ -77,6 +80,8 @@ final class QueueSource: MoveSource, @unchecked Sendable {
 
     var isExhausted: Bool { isEmpty || gets.foundEmpty && gets.open == 0 }
 
+    var readyAtStart: Int? { start.ready }
+
     func begin(for run: MoveRun) async throws(ClientError) {
         channel.onLoop { [self] channel in
             channel.onDelivery = { [self] delivery in
@@ -95,6 +100,7 @@ final class QueueSource: MoveSource, @unchecked Sendable {
     /// Sends no more `basic.get` than a consumer would get deliveries.
     func supply(_ run: MoveRun) {
         while usesGet, run.takesMore, !gets.foundEmpty, gets.open < Self.maxOpenGets,
+            gets.sent < start.ready,
             gets.sent < (order.holdsMessages ? order.prefetch + (order.keeps ? 0 : run.ledger.taken) : order.count)
         {
             gets.sent += 1
@@ -132,7 +138,7 @@ final class QueueSource: MoveSource, @unchecked Sendable {
     /// Why no more is to be expected of a queue that has messages and does not deliver them; nil while it may yet.
     private func reasonToEnd(after silence: TimeAmount, _ queue: QueueDeclareOK, _ tally: MoveTally) -> String? {
         guard silence > Self.longQuiet else { return nil }
-        let staying = tally.staying
+        let staying = tally.stayingCount
         if staying >= order.prefetch {
             return "the first \(staying) cannot go, and those behind them were not looked at"
         }
@@ -151,8 +157,8 @@ final class QueueSource: MoveSource, @unchecked Sendable {
 
     func acknowledge(_ tag: UInt64, multiple: Bool) { channel.acknowledge(tag, multiple: multiple) }
 
-    func end(requeues: Bool) async throws(ClientError) {
-        if requeues { channel.onLoop { $0.giveBackAll() } }
+    func end(puttingBack held: Int, _ safety: SafetyCopy) async throws(ClientError) {
+        if held > 0 { return try await safety.giveBack(held, on: channel) }
         // The queue handles this after the acknowledgements, so the reply means that they have arrived.
         _ = try await channel.count(order.from.name)
     }
@@ -160,6 +166,8 @@ final class QueueSource: MoveSource, @unchecked Sendable {
     func finish(_ tally: inout MoveTally) {
         channel.dropCallbacks()
         tally.consumers = start.consumers
+        // The broker does not say which acknowledgements it had stored when it failed.
+        if channel.failure != nil, !order.keeps, order.target != .nowhere { tally.unsure += tally.moved }
         if tally.held(by: order) >= HoldStatus.maxMessages { tally.beyondLimit = max(0, start.ready - tally.seen) }
     }
 }
@@ -184,7 +192,7 @@ final class ListedSource: MoveSource, @unchecked Sendable {
             let message = messages[supplied]
             supplied += 1
             KeptDelivery(
-                tag: UInt64(supplied), exchange: message.exchange, routingKey: message.routingKey,
+                tag: UInt64(supplied), exchange: message.exchange, routingKey: message.key,
                 header: message.header, body: message.body
             ).give(to: run.receive)
         }
@@ -196,12 +204,14 @@ final class ListedSource: MoveSource, @unchecked Sendable {
         hold?.acknowledge(messages[places].compactMap(\.tag).filter { gone.insert($0).inserted })
     }
 
-    func end(requeues: Bool) async throws(ClientError) { try await hold?.awaitAcknowledgements() }
+    func end(puttingBack held: Int, _ safety: SafetyCopy) async throws(ClientError) {
+        try await hold?.awaitAcknowledgements()
+    }
 
     func finish(_ tally: inout MoveTally) {
         tally.gone = gone
-        // It is not known which acknowledgements have arrived.
-        if hold?.failure != nil { tally.unsure += min(tally.moved, MoveOrder.window) }
+        // The broker does not say which acknowledgements it had stored when it failed.
+        if hold?.failure != nil { tally.unsure += gone.count }
     }
 }
 
@@ -215,10 +225,10 @@ extension MoveOrder {
 
 extension MoveTally {
     /// The messages that were looked at and do not go.
-    var staying: Int { unselected + foreign + unroutable }
+    var stayingCount: Int { staying.values.reduce(0, +) }
 
     /// The messages that were looked at and are held until the end of a move.
-    func held(by order: MoveOrder) -> Int { order.keeps ? seen : staying }
+    func held(by order: MoveOrder) -> Int { order.keeps ? seen : stayingCount }
 }
 
 extension ClientChannel {

@@ -4,6 +4,7 @@ internal import ManagementModel
 internal import MessagesModel
 internal import NIOCore
 internal import Synchronization
+internal import Topology
 
 /// The first messages of a queue, which stay unacknowledged while they are looked at. A message is known by its delivery
 /// tag, so a move hits exactly the chosen ones, also among equal messages and beside other consumers.
@@ -19,7 +20,9 @@ final class QueueHold: MessageSource, MessageMoving {
         var failure: String?
         var reading: Task<Void, Never>?
         var moves = 0
-        var isClosing = false
+        var closing: Task<Void, Never>?
+        /// Ends the hold after ``QueueBehaviour/maxHoldTime``.
+        var timer: Task<Void, any Error>?
     }
 
     private static let firstRound = 8
@@ -28,36 +31,49 @@ final class QueueHold: MessageSource, MessageMoving {
     /// How long a queue with other consumers may deliver nothing: one of them may have it to itself.
     private static let patience: Duration = .seconds(5)
 
-    private let queue: String
+    private let plan: MovePlan
+    private let safety: SafetyCopy
     private let connection: ClientConnection
     private let channel: ClientChannel
     private let mover: MessageMover
     private let contents = Mutex(Contents())
 
     /// Begins to read. An auto-delete queue is read with `basic.get`: the broker would delete it when a consumer leaves.
-    init(
-        _ queue: String, count: Int, isAutoDelete: Bool, on connection: ClientConnection, mover: MessageMover
-    ) async throws(ClientError) {
-        (self.queue, self.connection, self.mover) = (queue, connection, mover)
+    /// - Throws: A `ClientError`, or a `MessageFileError` if the safety copy cannot be made.
+    init(_ plan: MovePlan, on connection: ClientConnection, mover: MessageMover) async throws {
+        (self.plan, self.connection, self.mover) = (plan, connection, mover)
         channel = try await connection.openChannel()
+        safety = try SafetyCopy(plan)
         let ready = try await channel.count(queue).ready
         channel.onLoop { [self] channel in
             channel.onDelivery = { [weak self] in self?.keep($0) }
             channel.onCancel = { [weak self] _ in
                 self?.fail("the queue was deleted, or the broker took its messages back")
             }
+            channel.onBatchEnd = { [weak self] in
+                self?.safety.flushIfNeeded { [weak self] in self?.fail($0.description) }
+            }
             channel.onEnd = { [weak self] in self?.fail("\($0)") }
         }
         let reading = Task { [self] in
             do throws(ClientError) {
-                try await read(min(count, ready, HoldStatus.maxMessages), usesGet: isAutoDelete)
+                try await read(
+                    min(plan.order.count, ready, HoldStatus.maxMessages), usesGet: plan.source?.isAutoDelete != false)
             } catch {
                 fail("\(error)")
             }
             contents.withLock { $0.status.isReading = false }
         }
-        contents.withLock { $0.reading = reading }
+        let timer = Task { [weak self] in
+            try await Task.sleep(for: QueueBehaviour.maxHoldTime)
+            await self?.close()
+            let minutes = Int(QueueBehaviour.maxHoldTime / .milliseconds(1)).asDuration
+            self?.fail("the messages were put back after \(minutes), before the broker's consumer timeout")
+        }
+        contents.withLock { ($0.reading, $0.timer) = (reading, timer) }
     }
+
+    private var queue: String { plan.order.from.name }
 
     var hold: HoldStatus? {
         contents.withLock { contents in
@@ -75,6 +91,7 @@ final class QueueHold: MessageSource, MessageMoving {
     private func keep(_ delivery: ClientChannel.Delivery) {
         var message = ReadMessage(delivery.message)
         message.tag = delivery.tag
+        safety.add(delivery, whenReturned: plan.losses(returning: message, isHeld: true))
         contents.withLock { contents in
             // Bodies that are much larger than the earlier ones can fill the room within a round. The rest of it is held unseen.
             if contents.bytes < HoldStatus.maxBytes { contents.fresh.append(message) }
@@ -135,12 +152,12 @@ final class QueueHold: MessageSource, MessageMoving {
 
     // MARK: Moving
 
-    /// Moves the listed messages of an order, which must all be held.
+    /// Moves the listed messages of an order, which must all be held, and then its ``MoveOrder/remainder``.
     func move(
         _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
         let reading = try contents.withLock { contents throws(EndpointError) in
-            guard contents.failure == nil, !contents.isClosing,
+            guard contents.failure == nil, contents.closing == nil,
                 order.listed.allSatisfy({ $0.tag.map(contents.tags.contains) == true })
             else { throw .notBegun("the move", reason: "the messages are no longer held; read the queue again") }
             contents.moves += 1
@@ -150,11 +167,25 @@ final class QueueHold: MessageSource, MessageMoving {
         // Each acknowledgement would let a consumer take one more message than it may.
         reading?.cancel()
         await reading?.value
-        return try await mover.run(order, at: endpoint, hold: self, to: nil, report: report)
+        let tally = try await mover.run(.read(order, at: endpoint), at: endpoint, hold: self, to: nil, report: report)
+        guard order.remainder > 0, tally.problem == nil, !Task.isCancelled else { return tally }
+        // The messages that stay are still held, so they are not read a second time.
+        var rest = order
+        (rest.source, rest.count, rest.remainder) = (.queue, order.remainder, 0)
+        var restTally = MoveTally()
+        do throws(EndpointError) {
+            restTally = try await mover.run(.read(rest, at: endpoint), at: endpoint, hold: nil, to: nil) {
+                report(tally.followed(by: $0))
+            }
+        } catch {
+            restTally.problem = error.message
+        }
+        return tally.followed(by: restTally)
     }
 
     func acknowledge(_ tags: [UInt64]) {
         let held = contents.withLock { contents in tags.compactMap { contents.tags.remove($0) } }
+        for tag in held { safety.markLeft(tag, multiple: false) }
         channel.onLoop { for tag in held { $0.acknowledge(tag, multiple: false) } }
     }
 
@@ -163,20 +194,26 @@ final class QueueHold: MessageSource, MessageMoving {
 
     /// Waits for a move that runs, whose messages would otherwise be at both places.
     func close() async {
-        let reading = contents.withLock { contents in
-            contents.isClosing = true
-            return contents.reading
+        let closing = contents.withLock { contents in
+            // A new task, because this one may be cancelled.
+            let closing = contents.closing ?? Task { [reading = contents.reading] in await putBack(after: reading) }
+            contents.closing = closing
+            contents.timer?.cancel()
+            return closing
         }
+        await closing.value
+    }
+
+    private func putBack(after reading: Task<Void, Never>?) async {
         reading?.cancel()
-        // A new task, because this one may be cancelled.
-        await Task { [self] in
-            await reading?.value
-            while contents.withLock({ $0.moves > 0 }) { try? await Task.sleep(for: Self.pace) }
-            // RabbitMQ 4.3 counts a failed delivery for what a closing channel still holds, but not for a nack. If the
-            // connection is lost, the broker has taken the messages back already.
-            if contents.withLock({ !$0.tags.isEmpty }) { channel.onLoop { if $0.failure == nil { $0.giveBackAll() } } }
-            try? await awaitAcknowledgements()
-            await connection.close()
-        }.value
+        await reading?.value
+        while contents.withLock({ $0.moves > 0 }) { try? await Task.sleep(for: Self.pace) }
+        // RabbitMQ 4.3 counts a failed delivery for what a closing channel still holds, but not for a nack. If this fails,
+        // the broker has taken the messages back already, and the safety copy stays.
+        let held = contents.withLock { $0.tags.count }
+        if held > 0 { try? await safety.giveBack(held, on: channel) }
+        await connection.close()
+        let risk = await safety.finish()
+        contents.withLock { $0.status.atRisk = risk }
     }
 }

@@ -1,7 +1,7 @@
 internal import AMQPClient
 internal import ManagementModel
 
-/// Measures the limited queues at a move's target.
+/// Measures the queues at a move's target.
 struct QueueMeter: Sendable {
     /// How long management may take to list the number of messages that AMQP reports.
     private static let statisticsPatience: Duration = .seconds(60)
@@ -9,37 +9,49 @@ struct QueueMeter: Sendable {
     private static let changingPatience: Duration = .seconds(10)
     private static let interval: Duration = .milliseconds(500)
 
-    let vhost: String
     /// A channel of its own: the broker closes it if a queue cannot be asked.
     let channel: ClientChannel
     let endpoint: any Inspecting
 
-    /// The length of a queue now.
-    ///
-    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if it cannot be known, as of another connection's exclusive queue.
-    func measure(_ queue: String, withBytes: Bool) async throws(EndpointError) -> TargetRoom.Length {
-        let start = ContinuousClock.now
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the length cannot be known, as of another connection's exclusive
+    ///   queue.
+    func measure(_ request: TargetRoom.Request) async throws(EndpointError) -> TargetRoom.Length {
+        let (id, start) = (request.queue.id, ContinuousClock.now)
+        // Only management counts unacknowledged and delayed messages. Those of a quorum queue are one interval behind.
+        if request.wantsTotal, request.queue.type == "quorum" {
+            let broker = try await endpoint.capabilities()
+            if broker.product == .rabbitMQ { try await sleep(broker.statisticsInterval + Self.interval) }
+        }
         var counts: Set<Int> = []
         while true {
-            var length = try await count(queue)
-            guard withBytes, length.ready > 0 else { return length }
-            // Only management has the bytes. They are current if the number of messages beside them is.
-            let listed = try await endpoint.listedQueue(QueueID(vhost: vhost, name: queue), withStatistics: true)
-            counts.insert(length.ready)
-            let waited = ContinuousClock.now - start
-            let mustEstimate = waited > (counts.count > 1 ? Self.changingPatience : Self.statisticsPatience)
-            if let bytes = listed.messageBytesReady, bytes >= 0, let ready = listed.messagesReady, ready > 0,
-                ready == length.ready || mustEstimate
-            {
-                length.bytes = Int(min(Double(bytes) * max(1, Double(length.ready) / Double(ready)), 0x1p62))
-                return length
+            var length = try await count(id.name)
+            if request.wantsTotal {
+                length.total = try await endpoint.listedQueue(id, withStatistics: false).messages.map {
+                    max($0, length.ready)
+                }
             }
-            if waited > Self.statisticsPatience { throw unknown(queue, "the broker does not list its bytes") }
-            do { try await Task.sleep(for: Self.interval) } catch { throw .cancelled }
+            let (waited, counted) = (ContinuousClock.now - start, length.total ?? length.ready)
+            if length.total != nil || !request.wantsTotal {
+                guard request.wantsBytes, counted > 0 else { return length }
+                // Only the statistics have the bytes. They are current if the number of messages beside them is.
+                let listed = try await endpoint.listedQueue(id, withStatistics: true)
+                let (bytes, messages) =
+                    request.wantsTotal
+                    ? (listed.messageBytes, listed.messages) : (listed.messageBytesReady, listed.messagesReady)
+                counts.insert(counted)
+                let mustEstimate = waited > (counts.count > 1 ? Self.changingPatience : Self.statisticsPatience)
+                if let bytes, bytes >= 0, let messages, messages > 0, messages == counted || mustEstimate {
+                    length.bytes = Int(min(Double(bytes) * max(1, Double(counted) / Double(messages)), 0x1p62))
+                    return length
+                }
+            }
+            if waited > Self.statisticsPatience { throw unknown(id.name, "the broker does not report it") }
+            try await sleep(Self.interval)
         }
     }
 
-    private func count(_ queue: String) async throws(EndpointError) -> TargetRoom.Length {
+    /// The ready messages of a queue now.
+    func count(_ queue: String) async throws(EndpointError) -> TargetRoom.Length {
         if let problem = queue.amqpProblem { throw unknown(queue, problem) }
         do throws(ClientError) {
             let (ready, consumers) = try await channel.count(queue)
@@ -47,6 +59,10 @@ struct QueueMeter: Sendable {
         } catch {
             throw unknown(queue, "\(error)")
         }
+    }
+
+    private func sleep(_ time: Duration) async throws(EndpointError) {
+        do { try await Task.sleep(for: time) } catch { throw .cancelled }
     }
 
     private func unknown(_ queue: String, _ reason: String) -> EndpointError {

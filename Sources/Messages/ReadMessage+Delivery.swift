@@ -6,16 +6,19 @@ internal import MessagesModel
 extension ReadMessage {
     /// Copies a delivery. Properties that cannot be read are replaced by a header that says so.
     init(_ message: ClientMessage, keptBytes: Int = .max) {
-        let (exchange, routingKey) = message.published
-        self.init(
-            exchange: exchange, routingKey: routingKey, body: Array(message.body.prefix(keptBytes)),
-            receivedAt: Int(Date().timeIntervalSince1970 * 1_000))
-        header = Array(message.header)
+        self.init(addressOf: message)
+        (body, header) = (Array(message.body.prefix(keptBytes)), Array(message.header))
         do throws(WireError) {
             let decoded = try ContentHeader(decoding: message.header)
             (size, properties) = (Int(clamping: decoded.bodySize), decoded.properties)
         } catch {
             properties.headers = ["unreadable properties": .string("\(error)")]
         }
+    }
+
+    /// Only the exchange and the routing key of a delivery.
+    init(addressOf message: ClientMessage) {
+        let (exchange, key) = message.published
+        self.init(exchange: exchange, key: key, body: [], receivedAt: Int(Date().timeIntervalSince1970 * 1_000))
     }
 }

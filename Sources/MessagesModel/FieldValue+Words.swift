@@ -43,6 +43,9 @@ extension FieldValue {
         }
     }
 
+    /// The bytes of a string; nil for any other type.
+    var bytes: [UInt8]? { if case .bytes(let bytes) = self { bytes } else { nil } }
+
     /// The value as seconds since 1970; nil if it is none. Some clients send milliseconds, which would be after the year
     /// 5000.
     public var seconds: Int? {

@@ -1,4 +1,4 @@
-import Foundation
+package import Foundation
 
 /// Why a file of messages cannot be read or written: what, where, and what to do.
 public struct MessageFileError: Error, Hashable, CustomStringConvertible {
@@ -65,7 +65,7 @@ public final class MessageFileReader: @unchecked Sendable {
         return nil
     }
 
-    private func nextLine() throws(MessageFileError) -> (text: Data, isEnded: Bool)? {
+    fileprivate func nextLine() throws(MessageFileError) -> (text: Data, isEnded: Bool)? {
         var searched = 0
         while true {
             let text: Data? = buffer.withUnsafeBytes { bytes in
@@ -105,7 +105,7 @@ public final class MessageFileReader: @unchecked Sendable {
 
 /// Adds ``SavedMessage`` lines to a file of mode 0600. Used by one thread at a time.
 public final class MessageFileWriter: @unchecked Sendable {
-    private let path: String
+    public let path: String
     private var descriptor: Int32
     private let encoder = JSONEncoder()
     /// The size of the whole lines, which are all on the disk.
@@ -126,11 +126,18 @@ public final class MessageFileWriter: @unchecked Sendable {
             throw MessageFileError("another save writes to \(path)")
         }
         isNew = !existed
-        if existed { try mend() }
+        if existed { try repair() }
         // Without this, a loss of power could lose the name of the file.
         let folder = open(URL(filePath: path).deletingLastPathComponent().path(percentEncoded: false), O_RDONLY)
         defer { Foundation.close(folder) }
         guard fchmod(descriptor, 0o600) == 0, fsync(folder) == 0 else { throw MessageFileError(cannot: "write", path) }
+    }
+
+    /// Creates a new file, and its directory with mode 0700 if that is missing.
+    public static func creating(_ path: String) throws(MessageFileError) -> MessageFileWriter {
+        FileManager.default.createPrivateDirectory(
+            URL(filePath: path).deletingLastPathComponent().path(percentEncoded: false))
+        return try MessageFileWriter(path: path, mayExist: false)
     }
 
     deinit { close() }
@@ -144,7 +151,7 @@ public final class MessageFileWriter: @unchecked Sendable {
 
     /// Checks a file that exists. A save that was killed may have left a part of a line, whose message has not left its
     /// queue.
-    private func mend() throws(MessageFileError) {
+    private func repair() throws(MessageFileError) {
         let reader = try MessageFileReader(path: path)
         size = lseek(descriptor, 0, SEEK_END)
         var (start, last) = (size, Data())
@@ -169,7 +176,7 @@ public final class MessageFileWriter: @unchecked Sendable {
     }
 
     /// Returns once the messages are on the disk.
-    /// - Throws: If they are not. The file then ends with the lines from before.
+    /// - Throws: If they are not, or if the file was removed, replaced or shortened. It then ends with the lines from before.
     public func append(_ messages: [SavedMessage]) throws(MessageFileError) {
         var lines = Data()
         for message in messages {
@@ -196,6 +203,65 @@ public final class MessageFileWriter: @unchecked Sendable {
             _ = ftruncate(descriptor, size)
             throw failure
         }
+        try check(size: size + off_t(done))
         size += off_t(done)
+    }
+
+    /// Writing to a file that was removed succeeds, and its contents vanish when it is closed.
+    private func check(size expected: off_t) throws(MessageFileError) {
+        var (opened, named) = (stat(), stat())
+        guard fstat(descriptor, &opened) == 0 else { throw MessageFileError(cannot: "write", path) }
+        isNew = false
+        guard opened.st_size == expected else {
+            throw MessageFileError("another program changed \(path), so the messages saved so far may be lost")
+        }
+        if stat(path, &named) == 0, (named.st_dev, named.st_ino) == (opened.st_dev, opened.st_ino) { return }
+        _ = ftruncate(descriptor, size)
+        guard opened.st_nlink == 0, size > 0 else {
+            throw MessageFileError("\(path) was moved or removed during the save")
+        }
+        let rescue = path + ".rescued"
+        do throws(MessageFileError) { try copy(to: MessageFileWriter(path: rescue, mayExist: false)) } catch {
+            throw MessageFileError(
+                "\(path) was removed during the save, and the messages saved so far are lost (\(error))")
+        }
+        throw MessageFileError("\(path) was removed during the save; the messages saved so far are now in \(rescue)")
+    }
+
+    private func copy(to other: MessageFileWriter) throws(MessageFileError) {
+        while other.size < size {
+            var bytes = [UInt8](repeating: 0, count: Int(min(size - other.size, 16 << 20)))
+            guard pread(descriptor, &bytes, bytes.count, other.size) == bytes.count else {
+                throw MessageFileError(cannot: "read", path)
+            }
+            try other.write(Data(bytes))
+        }
+    }
+
+    /// Closes the file, and keeps only the messages at these positions, which count from 0. Without any, the file is removed.
+    public func close(keeping positions: Set<Int>) throws(MessageFileError) {
+        close()
+        guard !positions.isEmpty else {
+            guard unlink(path) == 0 || errno == ENOENT else { throw MessageFileError(cannot: "remove", path) }
+            return
+        }
+        let (reader, rest) = (
+            try MessageFileReader(path: path), try MessageFileWriter(path: path + ".new", mayExist: false)
+        )
+        defer { unlink(rest.path) }
+        var batch = Data()
+        while let (text, _) = try reader.nextLine() {
+            if positions.contains(reader.line - 1) { batch += text + [10] }
+            if batch.count > 16 << 20 { try rest.write(exchange(&batch, with: Data())) }
+        }
+        try rest.write(batch)
+        guard rename(rest.path, path) == 0 else { throw MessageFileError(cannot: "write", path) }
+    }
+}
+
+extension FileManager {
+    /// If this fails, so does the opening of a file in the directory, and that says why.
+    package func createPrivateDirectory(_ path: String) {
+        try? createDirectory(atPath: path, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
     }
 }

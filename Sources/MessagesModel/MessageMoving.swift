@@ -14,15 +14,15 @@ public struct MoveOrder: Hashable, Sendable {
 
     /// Where messages go.
     public enum Target: Hashable, Sendable {
-        /// This queue.
+        /// This queue and no other; see ``MoveRouter``.
         case queue(String)
         /// This exchange, each message with the routing key that it has.
         case exchange(String)
-        /// The queue that each message was dead-lettered from.
+        /// The queue in which each message failed; see ``ReadMessage/failure``.
         case origin
         /// The end of the file with this path. A message counts as confirmed once the file is synced.
         case file(String)
-        /// The messages are deleted.
+        /// The messages are deleted; with ``MoveOrder/keeps`` they are only looked at.
         case nowhere
     }
 
@@ -40,6 +40,12 @@ public struct MoveOrder: Hashable, Sendable {
     public var selection: MessageSelection
     /// A new body for each message; nil keeps the old ones.
     public var body: [UInt8]?
+    /// The directory for a copy of the messages that the broker could drop because of this order; nil to keep no copy.
+    public var safetyCopies: String?
+    /// Whether messages that show they were published over another protocol go even if the plan did not foresee them.
+    public var allowsConversion = false
+    /// For held messages: how many more are then taken from their queue, with the same target and selection.
+    public var remainder = 0
 
     /// An order; without a selection it moves every message.
     public init(
@@ -50,7 +56,18 @@ public struct MoveOrder: Hashable, Sendable {
         (self.keeps, self.selection, self.body) = (keeps, selection, body)
     }
 
-    /// No limit: a move ends when the queue is empty.
+    /// An order to hold the first messages of a queue, and to put them back later.
+    public static func look(at queue: QueueID, count: Int, safetyCopies: String? = nil) -> MoveOrder {
+        var order = MoveOrder(from: queue, to: .nowhere, count: count, keeps: true)
+        order.safetyCopies = safetyCopies
+        return order
+    }
+
+    /// Sending back moves `x-death` and its siblings into a table with this name. Otherwise a broker would see a
+    /// dead-letter cycle, or an application would find its retries used up.
+    public static let previousDeathsHeader = "x-previous-deaths"
+
+    /// No limit: a move takes the messages that are ready when it begins.
     public static let all = Int(Int32.max)
 
     /// Most messages that are published but not yet acknowledged in their queue. If the moving process is killed, up to
@@ -62,6 +79,26 @@ public struct MoveOrder: Hashable, Sendable {
 
     /// The messages of a ``Source/listed(_:)``; empty for any other source.
     public var listed: [ReadMessage] { if case .listed(let messages) = source { messages } else { [] } }
+
+    /// This order for messages of its queue that are held, while `waiting` more were left unread.
+    public func listing(_ held: [ReadMessage], waiting: Int) -> MoveOrder {
+        var order = self
+        let chosen = Array(held.filter(selection.matches).prefix(count))
+        (order.source, order.remainder) = (.listed(chosen), keeps ? 0 : min(waiting, count - chosen.count))
+        order.count = chosen.count + order.remainder
+        return order
+    }
+
+    /// The order that reads the messages for ``listing(_:waiting:)``.
+    public var look: MoveOrder {
+        let most = HoldStatus.maxMessages
+        return .look(at: from, count: selection.isEmpty ? min(count, most) : most, safetyCopies: safetyCopies)
+    }
+
+    public var isLook: Bool { target == .nowhere && keeps }
+
+    /// Whether the messages are in the queue ``from``, as opposed to a file, a stream or a tail.
+    var takesFromQueue: Bool { source == .queue || remainder > 0 || listed.first?.tag != nil }
 
     /// Whether the messages come from a file.
     public var isRestore: Bool { if case .file = source { true } else { false } }
@@ -83,12 +120,41 @@ public struct RestoreFile: Hashable, Sendable {
     public var firstLine: Int?
     /// The folder in which a restore notes how far it has come.
     public var notes: String
-    /// Whether to stop at a message that was saved from another queue than ``MoveOrder/from``.
-    public var checksQueue: Bool
+    /// The restore stops at a message that was saved from another virtual host or queue than these; nil takes any.
+    public var savedVhost: String?
+    public var savedQueue: String?
 
     /// A restore of the whole file, or of its rest.
-    public init(path: String, firstLine: Int? = nil, notes: String, checksQueue: Bool = false) {
-        (self.path, self.firstLine, self.notes, self.checksQueue) = (path, firstLine, notes, checksQueue)
+    public init(
+        path: String, firstLine: Int? = nil, notes: String, savedVhost: String? = nil, savedQueue: String? = nil
+    ) {
+        (self.path, self.firstLine, self.notes) = (path, firstLine, notes)
+        (self.savedVhost, self.savedQueue) = (savedVhost, savedQueue)
+    }
+}
+
+/// Messages that the broker could drop because of an order, and that are not known to have survived.
+public struct MessagesAtRisk: Hashable, Sendable {
+    public var count: Int
+    /// The safety copy that has them; nil if none was kept.
+    public var path: String?
+    /// Whether some were put back into their queue, and may be gone already. The others wait at the target.
+    public var wereReturned: Bool
+    /// Why the copy could not be written, or not be cleared of the messages that have survived.
+    public var problem: String?
+
+    public init(count: Int, path: String?, wereReturned: Bool) {
+        (self.count, self.path, self.wereReturned) = (count, path, wereReturned)
+    }
+
+    /// For the result of an order.
+    public var clause: String {
+        let fate = wereReturned ? "may have been dropped" : "may still be dropped at the target"
+        let copy = path.map { ": there is a copy in \($0)" } ?? (problem == nil ? ", and no copy was kept" : "")
+        let parts = [
+            count > 0 ? "\(count.grouped) \(fate)\(copy)" : nil, problem.map { "the safety copy failed: \($0)" },
+        ]
+        return parts.compactMap { $0 }.joined(separator: "; ")
     }
 }
 
@@ -98,14 +164,13 @@ public struct MoveTally: Hashable, Sendable {
     public var moved = 0
     /// Messages looked at so far.
     public var seen = 0
-    /// Messages that stay because the selection leaves them out.
-    public var unselected = 0
-    /// Messages that stay because their `user-id` is another user's, which RabbitMQ refuses.
-    public var foreign = 0
-    /// Messages that stay because no queue takes them at the new place.
-    public var unroutable = 0
-    /// Messages that may be at both places, because the connection ended before the broker had answered.
+    /// Messages that were looked at and stay.
+    public var staying: [StayReason: Int] = [:]
+    /// How many messages were sent back to each queue; empty for any other target, and if some were not confirmed.
+    public var destinations: [ExactName: Int] = [:]
+    /// Messages that may be at both places, because a connection ended before the broker had answered or stored that.
     public var unsure = 0
+    public var atRisk: [MessagesAtRisk] = []
     /// Whether a shovel of the broker moves the messages: its count is seconds old.
     public var isEstimate = false
     /// Messages that were not looked at, because no more may be held.
@@ -125,12 +190,22 @@ public struct MoveTally: Hashable, Sendable {
 
     /// Nothing so far.
     public init() {}
+
+    /// This tally and that of a move that went on where this one ended.
+    public func followed(by next: MoveTally) -> MoveTally {
+        var sum = next
+        (sum.moved, sum.seen, sum.unsure) = (moved + next.moved, seen + next.seen, unsure + next.unsure)
+        sum.staying.merge(staying, uniquingKeysWith: +)
+        sum.destinations.merge(destinations, uniquingKeysWith: +)
+        (sum.atRisk, sum.gone) = (atRisk + next.atRisk, gone.union(next.gone))
+        return sum
+    }
 }
 
 /// Moves messages from queue to queue with their properties, headers and bodies.
 public protocol MessageMoving: Sendable {
-    /// Moves messages until the queue is empty, the ordered count is reached, or the task is cancelled. No message is
-    /// lost, however the move ends. `report` is called with the progress now and then.
+    /// Moves the messages that are ready, until the ordered count is reached or the task is cancelled. No message is
+    /// lost, however the move ends, unless ``MoveTally/atRisk`` says so. `report` is called with the progress now and then.
     ///
     /// A move never deletes its source, and stops before a queue at its target is over a limit. It learns of both from
     /// `endpoint` (``MovePlan``).

@@ -38,13 +38,14 @@ public enum ReadOrder: Hashable, Sendable {
     /// The messages of a stream, in their order.
     case stream(QueueID, from: StreamStart)
     /// The first messages of a queue, up to this count. They are held until the reading ends.
-    case queue(QueueID, count: Int)
+    /// See ``MoveOrder/safetyCopies``.
+    case queue(QueueID, count: Int, safetyCopies: String? = nil)
 
     /// The exchange, the stream or the queue.
     public var target: ObjectID {
         switch self {
         case .tail(let order): order.exchange
-        case .stream(let id, _), .queue(let id, _): id
+        case .stream(let id, _), .queue(let id, _, _): id
         }
     }
 }
@@ -124,6 +125,8 @@ public struct HoldStatus: Hashable, Sendable {
     public var waiting = 0
     /// Whether more are being read.
     public var isReading = true
+    /// Set when the reading is closed.
+    public var atRisk: MessagesAtRisk?
 
     /// The status before the first message.
     public init() {}

@@ -22,8 +22,9 @@ public struct MessageSelection: Hashable, Sendable {
         public let text: String
     }
 
-    /// The reasons for which brokers dead-letter messages (RabbitMQ, "Dead Letter Exchanges").
-    public static let reasons = ["rejected", "expired", "maxlen", "delivery_limit"]
+    /// The reasons for which brokers dead-letter messages (RabbitMQ, "Dead Letter Exchanges"), and that of a message
+    /// which a framework has moved to an error queue.
+    public static let reasons = ["rejected", "expired", "maxlen", "delivery_limit", MessageFailure.frameworkReason]
 
     /// The conditions in brief, for a form and for the command line.
     public static let hint =
@@ -94,7 +95,7 @@ public struct MessageSelection: Hashable, Sendable {
         case .youngerThan(let seconds): return age.map { $0 < seconds } == true
         case .text(let text):
             return contains(text, in: UnpackedBody(message)?.bytes ?? message.body)
-                || contains(text, in: Array(message.routingKey.utf8))
+                || contains(text, in: message.key)
                 || (message.properties.headers?.pairs ?? []).contains { pair in
                     if case .bytes(let bytes) = pair.value { contains(text, in: bytes) } else { false }
                 }

@@ -1,126 +1,173 @@
+import AMQP
 public import ManagementModel
-import Policy
-import Topology
+public import Topology
 
-/// What a move must know of the broker to do no harm: whether a consumer would delete the source, and which queues at
-/// the target have a limit.
+/// What an order will do to its messages, by the broker's state just before it. The dialog and the mover use the same plan.
 public struct MovePlan: Sendable {
-    /// How much a queue holds before it drops, dead-letters or refuses a message.
-    public struct Limit: Hashable, Sendable {
-        /// Most ready messages.
-        public var maxLength: Int?
-        /// Most bytes of the ready messages.
-        public var maxBytes: Int?
-        /// Whether properties and headers count towards `maxBytes`, as in a quorum queue of RabbitMQ 4 and on LavinMQ.
-        public var countsHeaders = false
-        /// Whether a message expires unless a consumer takes it at once, and is not dead-lettered.
-        public var dropsAtOnce = false
-    }
-
-    /// Whether the broker may delete the source with its messages when its last consumer leaves.
-    public private(set) var isSourceAutoDelete = false
-    /// The limits of the queues that the messages may reach, by the names of the queues.
-    public private(set) var limits: [ExactName: Limit] = [:]
-    private var routing: (table: RoutingTable, vhost: String)?
+    public let order: MoveOrder
+    /// The queue that delivers the messages during the move; nil if they come from a list or a file.
+    public private(set) var source: QueueBehaviour?
+    /// The virtual host that the messages are published to; nil if they are not published.
+    private(set) var target: VhostTopology?
+    /// Whether the target is in another virtual host or on another broker.
+    public private(set) var isAway = false
+    /// The other protocols that the source's clients use, or that listed messages show.
+    private(set) var protocols: Set<OtherProtocol> = []
+    /// Whether the source keeps a message that it has delivered for the first time, and gets back after a failure.
+    private var survivesFirstReturn = true
+    /// What is known of the file of a restore.
+    private(set) var restoreWarnings: [String] = []
 
     /// Reads the source and the target of an order. `other` is the target's broker and vhost, if these are not the source's.
     ///
-    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the move would do harm, or if the endpoint cannot tell.
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the order cannot be carried out, or the endpoint cannot tell.
     public static func read(
         _ order: MoveOrder, at endpoint: any Inspecting, to other: (endpoint: any Inspecting, vhost: String)? = nil
     ) async throws(EndpointError) -> MovePlan {
+        let what = order.isLook ? "the reading" : "the move"
         do throws(EndpointError) {
-            var plan = MovePlan()
-            if order.source == .queue {
-                if let problem = order.from.name.amqpProblem { throw .notBegun("the move", reason: problem) }
-                let source = try await endpoint.listedQueue(order.from, withStatistics: false)
-                if source.type == "stream" { throw .notBegun("the move", reason: "\(source.name) is a stream") }
-                plan.isSourceAutoDelete = source.autoDelete != false
-            }
-            if order.publishes {
-                try await plan.readTarget(
-                    of: order, in: other?.vhost ?? order.from.vhost, at: other?.endpoint ?? endpoint,
-                    source: other == nil && !order.isRestore ? order.from : nil)
-            }
-            return plan
-        } catch .notBegun(_, let reason) {
-            throw .notBegun("the move", reason: reason)
+            return try await MovePlan(order, at: endpoint, to: other)
         } catch {
-            throw error == .cancelled ? error : .notBegun("the move", reason: error.message)
+            throw error == .cancelled ? error : .notBegun(what, reason: error.reason)
         }
     }
 
-    /// `source` is the queue that the messages come from, if it is on this broker.
-    private mutating func readTarget(
-        of order: MoveOrder, in vhost: String, at endpoint: any Inspecting, source: QueueID?
+    private init(
+        _ order: MoveOrder, at endpoint: any Inspecting, to other: (endpoint: any Inspecting, vhost: String)?
     ) async throws(EndpointError) {
-        let broker = try await endpoint.capabilities()
-        var queues: [QueueInfo]
-        switch order.target {
-        case .queue(let name):
-            if let problem = name.amqpProblem { throw .notBegun("the move", reason: problem) }
-            queues = [try await endpoint.listedQueue(QueueID(vhost: vhost, name: name), withStatistics: false)]
-            // The originals are gone after the move.
-            if queues[0].type == "stream" {
-                throw .notBegun("the move", reason: "\(name) is a stream and drops headers that are lists or tables")
-            }
-        case .exchange(let name):
-            queues = try await endpoint.everyQueue(vhost: vhost)
-            try await readRouting(of: queues, in: vhost, at: endpoint, broker)
-            if let reached = reach(from: name, key: nil) { queues.removeAll { !reached.contains($0.name.exact) } }
-        case .origin: queues = try await endpoint.everyQueue(vhost: vhost).filter { $0.id != source }
-        case .file, .nowhere: return
+        (self.order, isAway) = (order, other != nil)
+        if order.publishes {
+            target = try await .read(other?.vhost ?? order.from.vhost, at: other?.endpoint ?? endpoint)
+            try checkTarget()
         }
-        // The queue of a tail is meant to drop its copies. A stream has a retention, which is no limit.
-        queues.removeAll { $0.vhost !== vhost || $0.type == "stream" || $0.name.hasPrefix(TailOrder.queuePrefix) }
-        let policies =
-            queues.allSatisfy { $0.effectivePolicyDefinition != nil }
-            ? [] : try await endpoint.allPolicies(vhost: vhost)
-        let index = PolicyIndex(policies, on: broker)
-        for queue in queues {
-            var limit = Limit(queue, index.strictestDefinition(of: queue), on: broker.product)
-            // A message that comes back to its own queue takes the place of its original.
-            if queue.id == source, !order.keeps {
-                limit.maxLength = nil
-                if order.body == nil { limit.maxBytes = nil }
-            }
-            if limit.maxLength != nil || limit.maxBytes != nil || limit.dropsAtOnce { limits[queue.name.exact] = limit }
+        if case .file(let file) = order.source {
+            restoreWarnings = RestoreNotes.warnings(about: file, order, on: endpoint.address)
+            return
+        }
+        let known = isAway ? nil : target
+        (source, protocols) = try await concurrently { () throws(EndpointError) -> QueueBehaviour? in
+            guard order.takesFromQueue else { return nil }
+            if let problem = order.from.name.amqpProblem { throw .notBegun("", reason: problem) }
+            return try await .read(order.from, at: endpoint, in: known)
+        } and: { () throws(EndpointError) -> Set<OtherProtocol> in
+            guard order.target != .nowhere else { return [] }
+            let isTail = order.listed.first.map { $0.tag == nil && $0.offset == nil } ?? false
+            return try await OtherProtocol.ofClients(
+                feeding: [order.from.name], in: order.from.vhost, areQueues: !isTail, at: endpoint, known: known
+            )
+            .union(order.listed.compactMap(OtherProtocol.init(of:)))
+        }
+        if source?.queue.type == "stream" { throw .notBegun("", reason: "\(order.from.name) is a stream") }
+        var undelivered = QueueBehaviour.Message()
+        undelivered.deliveryCount = 0
+        survivesFirstReturn = source?.hazards(returning: undelivered, heldSince: nil).isEmpty != false
+    }
+
+    private func checkTarget() throws(EndpointError) {
+        guard let target else { return }
+        if case .exchange(let name) = order.target, !name.isEmpty, target.exchange(name) == nil {
+            throw .notFound("exchange '\(name)' in vhost '\(target.vhost)'")
+        }
+        guard case .queue(let name) = order.target else { return }
+        if let problem = name.amqpProblem { throw .notBegun("", reason: problem) }
+        guard let queue = targetQueue?.queue else { throw .notFound("queue '\(name)' in vhost '\(target.vhost)'") }
+        // The originals are gone after the move.
+        if queue.type == "stream" {
+            throw .notBegun("", reason: "\(name) is a stream and drops headers that are lists or tables")
         }
     }
 
-    private mutating func readRouting(
-        of queues: [QueueInfo], in vhost: String, at endpoint: any Inspecting, _ broker: EndpointCapabilities
-    ) async throws(EndpointError) {
-        let exchanges = try await endpoint.everyExchange(vhost: vhost)
-        let policies = exchanges.allSatisfy { $0.policy == nil } ? [] : try await endpoint.policies(vhost: vhost)
-        let table = RoutingTable(
-            queues: queues.map(\.id), exchanges: exchanges, bindings: try await endpoint.bindings(.all(vhost: vhost)),
-            policies: PolicyIndex(policies, on: broker))
-        routing = (table, vhost)
+    /// The one queue that the order names as its target.
+    public var targetQueue: QueueBehaviour? {
+        if case .queue(let name) = order.target { target?.behaviour(of: name.exact) } else { nil }
     }
 
-    // MARK: Routing
-
-    /// The queues with a limit that a message may reach, by name. Where the route depends on more than the key, as at
-    /// a headers exchange, every binding counts.
-    public func limitedQueues(behind exchange: String, key: String) -> [String] {
-        (reach(from: exchange, key: key) ?? []).filter { limits[$0] != nil }.sorted().map(\.wrappedValue)
+    /// The limit of a queue at the target, as far as the order can exceed it.
+    public func capacity(of queue: QueueBehaviour) -> QueueBehaviour.Capacity? {
+        guard var capacity = queue.capacity else { return nil }
+        // A message that comes back to its own queue takes the place of its original.
+        if !isAway, !order.isRestore, !order.keeps, queue.queue.id == order.from {
+            capacity.maxLength = nil
+            if order.body == nil { capacity.maxBytes = nil }
+        }
+        return capacity.maxLength != nil || capacity.maxBytes != nil || capacity.dropsAtOnce ? capacity : nil
     }
 
-    /// The queues that a message with this key may reach; without a key, any message. Nil for every queue.
-    private func reach(from start: String, key: String?) -> Set<ExactName>? {
-        guard let (table, vhost) = routing else { return key.map { [$0.exact] } }
-        let route = table.route(from: ObjectID(vhost: vhost, name: start), keys: key.map { [Array($0.utf8)] })
-        return key == nil && !route.isComplete ? nil : Set(route.queues)
+    /// Why a shovel of the broker must not carry out this order; nil if it may.
+    public var obstacleToShovel: String? {
+        if source?.isAutoDelete == true { return "a shovel would delete the auto-delete queue \(order.from.name)" }
+        guard let queue = targetQueue else { return nil }
+        if capacity(of: queue) != nil { return "a shovel would not stop at the limit of \(queue.queue.name)" }
+        if queue.deadLettersByKey {
+            return "a shovel would replace the routing key, by which \(queue.queue.name) routes its dead letters"
+        }
+        let needsCopy = order.safetyCopies != nil && MoveNotice(self).foreseesCopy
+        return needsCopy ? "a shovel cannot make the safety copy; switch it off to go on without one" : nil
+    }
+
+    // MARK: One message
+
+    /// Whether the properties of every message matter to this plan. Decoding them takes longer than moving the message.
+    public var readsAllProperties: Bool {
+        if !order.selection.isEmpty || order.target == .origin || order.holdsMessages { return true }
+        guard let target else { return false }
+        if case .exchange(let name) = order.target {
+            return target.route(from: name, keys: nil).queues.contains {
+                target.behaviour(of: $0)?.losses().isEmpty == false
+            }
+        }
+        return targetQueue?.losses().isEmpty == false
+    }
+
+    /// Otherwise only those messages must be decoded that have `expiration` or `CC`, or one of these texts in their properties.
+    public var notableTexts: [String] {
+        OtherProtocol.markers.map(\.text) + (source?.deliveryLimit == nil ? [] : ["x-delivery-count"])
+    }
+
+    /// How the source could lose a message that it has just delivered. With `isHeld` the message stays unacknowledged until
+    /// the end; otherwise it is put back only if the move fails.
+    public func losses(returning message: ReadMessage, isHeld: Bool) -> [Hazard] {
+        // The short way for most messages of a plain move.
+        if !isHeld, survivesFirstReturn, message.deliveryCount == 0 { return [] }
+        return source?.losses(returning: message.facts, heldSince: isHeld ? message.receivedAt / 1_000 : nil) ?? []
+    }
+
+    /// How the target could lose a message that then exists nowhere else.
+    public func losses(adding message: ReadMessage, at placement: Placement) -> [Hazard] {
+        guard !order.keeps, !order.isRestore else { return [] }
+        return losses(of: message, at: placement)
+    }
+
+    func losses(of message: ReadMessage, at placement: Placement) -> [Hazard] {
+        guard placement.mayLose || message.properties.expiration != nil else { return [] }
+        var facts = message.facts
+        // Its own TTL would have ended it in the source too, and sooner, unless the source keeps its dead letter.
+        if facts.ttl != nil, source?.keepsDeadLetter(of: facts) != true { facts.ttl = nil }
+        facts.keys = placement.keys
+        if order.target == .origin { facts.deadLetteredBy = [] }
+        let losses = placement.queues.map { $0.losses(adding: facts) }
+        return losses.contains(where: \.isEmpty) ? [] : losses.flatMap { $0 }
     }
 }
 
-extension MovePlan.Limit {
-    fileprivate init(_ queue: QueueInfo, _ policy: [String: JSONValue], on product: EndpointCapabilities.Product) {
-        let rules = QueueRules(type: queue.type, arguments: queue.arguments, policy: policy)
-        self.init(
-            maxLength: rules.maxLength, maxBytes: rules.maxBytes,
-            countsHeaders: product == .rabbitMQ ? queue.type == "quorum" : product != .warren,
-            dropsAtOnce: rules.messageTTL == 0 && rules.deadLetterExchange == nil)
+extension ReadMessage {
+    /// Its routing key and the keys in its `CC` header.
+    var keys: [RoutingKey] {
+        guard case .array(let more)? = properties.headers?["CC"] else { return [key] }
+        return [key] + more.compactMap(\.bytes)
+    }
+
+    var deliveryCount: Int { properties.headers?["x-delivery-count"]?.integer.map(Int.init) ?? 0 }
+
+    var facts: QueueBehaviour.Message {
+        var facts = QueueBehaviour.Message(keys: keys)
+        let deaths = deaths
+        facts.deliveryCount = deliveryCount
+        facts.ttl = properties.expiration.flatMap(Int.init).map { max(0, $0) }
+        // A time in the future comes from a wrong clock, or is not the time of publishing.
+        let times = [properties.timestamp.flatMap { FieldValue.timestamp($0).seconds }, deaths.first?.time]
+        facts.arrivedAfter = times.compactMap { $0 }.filter { $0 <= receivedAt / 1_000 + 1 }.max()
+        facts.deadLetteredBy = deaths.prefix { $0.reason != "rejected" }.compactMap(\.queue?.exact)
+        return facts
     }
 }

@@ -1,5 +1,6 @@
 public import AMQP
 public import ManagementModel
+public import Topology
 
 /// A message that was read, to be shown or chosen.
 public struct ReadMessage: Hashable, Sendable {
@@ -19,8 +20,8 @@ public struct ReadMessage: Hashable, Sendable {
         public var queue: String?
         /// The exchange through which it had come there.
         public var exchange: String?
-        /// The routing key that it had then.
-        public var routingKey: String?
+        /// The routing key that it had then, followed by the keys in its `CC` header.
+        public var keys: [RoutingKey]
         /// How often it was dead-lettered from that queue for that reason.
         public var count: Int
         /// When that first happened, seconds since 1970.
@@ -30,7 +31,7 @@ public struct ReadMessage: Hashable, Sendable {
     /// The exchange that it was published to.
     public var exchange: String
     /// The routing key that it was published with.
-    public var routingKey: String
+    public var key: RoutingKey
     /// The message's offset in its stream; nil for a message of a queue or a tail.
     public var offset: Int?
     /// Its delivery tag, if its reader holds it.
@@ -50,15 +51,16 @@ public struct ReadMessage: Hashable, Sendable {
     public static let keptBytes = 65_536
 
     /// A message with a whole body, and without properties.
-    public init(exchange: String, routingKey: String, body: [UInt8], receivedAt: Int) {
-        (self.exchange, self.routingKey, self.body, self.receivedAt) = (exchange, routingKey, body, receivedAt)
+    public init(exchange: String, key: RoutingKey, body: [UInt8], receivedAt: Int) {
+        (self.exchange, self.key, self.body, self.receivedAt) = (exchange, key, body, receivedAt)
         size = body.count
     }
 
     /// A message as the management API gives it. JSON has fewer types than AMQP, so its headers may differ.
     public init(_ fetched: FetchedMessage, receivedAt: Int) {
         self.init(
-            exchange: fetched.exchange, routingKey: fetched.routingKey, body: fetched.payload, receivedAt: receivedAt)
+            exchange: fetched.exchange, key: Array(fetched.routingKey.utf8), body: fetched.payload,
+            receivedAt: receivedAt)
         size = fetched.payloadBytes
         let all = FieldTable(json: fetched.properties)
         func number<Number: BinaryInteger>(_ name: String) -> Number? {
@@ -69,6 +71,9 @@ public struct ReadMessage: Hashable, Sendable {
         properties.timestamp = number("timestamp")
         if case .table(let headers)? = all["headers"] { properties.headers = headers }
     }
+
+    /// Its routing key as text; bytes that are not UTF-8 are replaced.
+    public var routingKey: String { String(decoding: key, as: UTF8.self) }
 
     /// About how much memory it takes, bytes.
     public var weight: Int { body.count + 4 * header.count + 512 }
@@ -110,8 +115,9 @@ public struct ReadMessage: Hashable, Sendable {
         switch name {
         case "key": return routingKey
         case "exchange": return exchange
-        case "reason": return reason
-        case "origin": return origin
+        case "reason": return failure?.reason
+        case "origin": return failure?.originName
+        case "error": return properties.headers?[name]?.words ?? error
         default:
             if let header = properties.headers?[name] { return header.words }
             if name.hasPrefix("header."), let header = properties.headers?[String(name.dropFirst(7))] {
@@ -124,6 +130,11 @@ public struct ReadMessage: Hashable, Sendable {
 
     // MARK: Dead letters
 
+    /// Whether the broker writes this header when it dead-letters a message.
+    public static func isDeathHeader(_ name: String) -> Bool {
+        name == "x-death" || name.hasPrefix("x-first-death-") || name.hasPrefix("x-last-death-")
+    }
+
     /// Why and where it was dead-lettered, the latest first.
     public var deaths: [Death] {
         guard case .array(let entries)? = properties.headers?["x-death"] else { return [] }
@@ -132,19 +143,10 @@ public struct ReadMessage: Hashable, Sendable {
             let keys = if case .array(let keys)? = death["routing-keys"] { keys } else { [FieldValue]() }
             return Death(
                 reason: death["reason"]?.text, queue: death["queue"]?.text, exchange: death["exchange"]?.text,
-                routingKey: keys.first?.text, count: death["count"]?.integer.map(Int.init) ?? 1,
+                keys: keys.compactMap(\.bytes), count: death["count"]?.integer.map(Int.init) ?? 1,
                 time: death["time"]?.seconds)
         }
     }
-
-    /// Why it was last dead-lettered; nil if it never was.
-    public var reason: String? { deaths.first?.reason ?? properties.headers?["x-last-death-reason"]?.text }
-
-    /// Why it was dead-lettered from its ``origin``; nil if it never was.
-    public var firstReason: String? { properties.headers?["x-first-death-reason"]?.text ?? deaths.last?.reason }
-
-    /// The queue that it was first dead-lettered from; nil if it never was.
-    public var origin: String? { properties.headers?["x-first-death-queue"]?.text ?? deaths.last?.queue }
 
     /// The time that its age counts from: its timestamp, else when it was last dead-lettered; seconds since 1970.
     public var since: Int? { properties.timestamp.flatMap { FieldValue.timestamp($0).seconds } ?? deaths.first?.time }

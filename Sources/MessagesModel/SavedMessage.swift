@@ -1,6 +1,7 @@
 import AMQP
 import Foundation
 public import ManagementModel
+public import Topology
 
 /// A message as one line of JSON.
 ///
@@ -10,7 +11,7 @@ public import ManagementModel
 /// ```
 ///
 /// The headers are a list, which keeps their order and their types; jq's `from_entries` makes an object of it. Bytes that
-/// are no text stand in `body_base64` and `base64`. What JSON cannot say of the properties, such as a name that is not
+/// are no text stand in `body_base64`, `routing_key_base64` and `base64`. What JSON cannot say of the properties, such as a name that is not
 /// UTF-8, is kept by `properties_base64`, which then counts in place of `properties` and `headers`.
 public struct SavedMessage: Hashable, Sendable {
     /// The queue that it was saved from.
@@ -18,15 +19,17 @@ public struct SavedMessage: Hashable, Sendable {
     /// The exchange that it was published to.
     public var exchange: String
     /// The routing key that it was published with.
-    public var routingKey: String
+    public var key: RoutingKey
     /// The property flags and the properties, as on the wire.
     public var properties: [UInt8]
     /// The whole body.
     public var body: [UInt8]
+    /// Whether it was saved in case the broker dropped it, so that the broker may still have it.
+    public var isSafetyCopy = false
 
     /// A message to save.
-    public init(queue: QueueID, exchange: String, routingKey: String, properties: [UInt8], body: [UInt8]) {
-        (self.queue, self.exchange, self.routingKey) = (queue, exchange, routingKey)
+    public init(queue: QueueID, exchange: String, key: RoutingKey, properties: [UInt8], body: [UInt8]) {
+        (self.queue, self.exchange, self.key) = (queue, exchange, key)
         (self.properties, self.body) = (properties, body)
     }
 
@@ -50,8 +53,10 @@ public struct SavedMessage: Hashable, Sendable {
             }
         }
         self.init(
-            queue: QueueID(vhost: line.vhost, name: line.queue), exchange: line.exchange, routingKey: line.routingKey,
-            properties: wire, body: body)
+            queue: QueueID(vhost: line.vhost, name: line.queue), exchange: line.exchange,
+            key: line.routingKeyBase64.map(Array.init) ?? Array(line.routingKey.utf8), properties: wire, body: body)
+        isSafetyCopy = line.isSafetyCopy == true
+        if key.count > 255 || exchange.utf8.count > 255 { throw Flaw("its exchange or routing key has over 255 bytes") }
     }
 
     /// The line without its end.
@@ -62,10 +67,13 @@ public struct SavedMessage: Hashable, Sendable {
         }
         // Control characters would take six bytes each.
         let text = body.contains { $0 < 9 } ? nil : String(validating: body, as: UTF8.self)
+        let keyText = String(decoding: key, as: UTF8.self)
         return try encoder.encode(
             Line(
-                vhost: queue.vhost, queue: queue.name, exchange: exchange, routingKey: routingKey,
-                properties: Properties(value: decoded), headers: decoded.headers?.pairs.map(Entry.init),
+                vhost: queue.vhost, queue: queue.name, exchange: exchange, routingKey: keyText,
+                routingKeyBase64: keyText.utf8.elementsEqual(key) ? nil : Data(key),
+                isSafetyCopy: isSafetyCopy ? true : nil, properties: Properties(value: decoded),
+                headers: decoded.headers?.pairs.map(Entry.init),
                 propertiesBase64: Self.wire(decoded) == properties ? nil : Data(properties), body: text,
                 bodyBase64: text == nil ? Data(body) : nil))
     }
@@ -96,6 +104,8 @@ public struct SavedMessage: Hashable, Sendable {
 
 private struct Line: Codable {
     var vhost, queue, exchange, routingKey: String
+    var routingKeyBase64: Data?
+    var isSafetyCopy: Bool?
     var properties: Properties?
     var headers: [Entry]?
     var propertiesBase64: Data?
@@ -105,6 +115,7 @@ private struct Line: Codable {
     enum CodingKeys: String, CodingKey {
         case vhost, queue, exchange, properties, headers, body
         case routingKey = "routing_key", propertiesBase64 = "properties_base64", bodyBase64 = "body_base64"
+        case routingKeyBase64 = "routing_key_base64", isSafetyCopy = "safety_copy"
     }
 }
 

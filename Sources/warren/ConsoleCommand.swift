@@ -47,7 +47,7 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost {
             return try end.get()
         }
         var settings = try display.settings(label: broker.data == nil ? "ephemeral" : nil)
-        settings.isEmbedded = true
+        (settings.isEmbedded, settings.copiesOwner) = (true, broker.identity)
         let log = EventLog.ofConsole()
         defer { log?.finish() }
         let running = try await ConsoleSession.beforeScreen(isEphemeral: broker.data == nil) {

@@ -48,7 +48,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         var endpoint = running.endpoint
         endpoint.onPurge = { vhost, queue in if vhost == "/" { workload.purged(queue) } }
         let traffic = Task { await workload.run() }
-        settings.amqpAddress = running.amqpDescription
+        (settings.amqpAddress, settings.copiesOwner) = (running.amqpDescription, broker.identity)
         var embedded = ConsoleBroker(
             endpoints: [endpoint], settings: settings, interval: display.interval ?? .seconds(1),
             mover: try running.mover(), drills: try running.drills())

@@ -14,7 +14,10 @@ struct MessagesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "messages", abstract: "Save, restore or move the messages of a queue.",
         discussion:
-            "A message leaves its queue only once it is safe. The exit code is 1 if some that were meant did not go.",
+            """
+            A message leaves its queue only once it is safe at its target. Exits with 1 if any selected message was not \
+            moved, or if the broker may have dropped one that was put back.
+            """,
         subcommands: [Save.self, Restore.self, Move.self])
 
     struct Save: AsyncParsableCommand {
@@ -58,9 +61,12 @@ struct MessagesCommand: ParsableCommand {
                 throw Failure(error.description, .ioError)
             }
             guard let saved else { throw Failure("\(file) has no message to restore", .no) }
+            // Messages of several virtual hosts are merged only into a queue that is named in full.
             let source = RestoreFile(
-                path: file, firstLine: fromLine, notes: Options.log.restoreNotes, checksQueue: queue == nil)
-            try await options.run(defaultVhost: queue == nil ? saved.vhost : nil) { vhost in
+                path: file, firstLine: fromLine, notes: Options.log.restoreNotes,
+                savedVhost: queue != nil && options.vhost != nil ? nil : saved.vhost,
+                savedQueue: queue == nil ? saved.name : nil)
+            try await options.run(preferring: queue == nil ? saved.vhost : nil, otherwise: saved.vhost) { vhost in
                 let name = queue ?? saved.name
                 return MoveOrder(from: QueueID(vhost: vhost, name: name), source: .file(source), to: .queue(name))
             }
@@ -69,19 +75,30 @@ struct MessagesCommand: ParsableCommand {
 
     struct Move: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Move the ready messages to another queue, also on another broker.")
+            abstract: "Move the ready messages to another queue, also on another broker, or back to where they failed.")
 
         @Argument var queue: String
         @Option(
             help: ArgumentHelp(
                 "The queue that gets them; after a context's name and a colon, on that broker.",
                 discussion: "Write :a:b for a queue a:b on this broker.", valueName: "[context:]queue"))
-        var to: String
+        var to: String?
+        @Flag(help: "Send each message back to the queue in which it failed, instead of --to.") var toOrigin = false
         @Option(help: ArgumentHelp("The target's vhost; by default its context's, or the source's.", valueName: "name"))
         var toVhost: String?
         @OptionGroup var options: Options
 
+        func validate() throws {
+            if toOrigin == (to != nil) { throw ValidationError("name the target with either --to or --to-origin") }
+            if toOrigin, toVhost != nil {
+                throw ValidationError("--to-origin stays in the queue's vhost; leave --to-vhost out")
+            }
+        }
+
         func run() async throws {
+            guard let to else {
+                return try await options.run { MoveOrder(from: QueueID(vhost: $0, name: queue), to: .origin) }
+            }
             let parts = to.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
             let (context, name) = (parts.count == 2 && !parts[0].isEmpty ? parts[0] : nil, parts[parts.count - 1])
             if name.isEmpty { throw Failure("--to names no queue", .usage) }
@@ -113,6 +130,9 @@ struct MessagesCommand: ParsableCommand {
         var only = ""
         @Option(help: ArgumentHelp("At most this many messages.", valueName: "number")) var count: Int?
         @Flag(help: "Do not ask.") var yes = false
+        @Flag(help: "Keep no safety copy of messages that the broker could drop.") var noCopy = false
+        @Flag(help: "Also take messages that turn out to come from AMQP 1.0 or MQTT, which lose some fields.")
+        var allowConversion = false
         @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
         @OptionGroup(title: "The broker") var remote: EndpointOptions
 
@@ -122,9 +142,11 @@ struct MessagesCommand: ParsableCommand {
             }
         }
 
-        /// Asks, carries out the order that `make` gives for the vhost, and prints the result.
+        /// Asks, carries out the order that `make` gives for the vhost, and prints the result. Without `--vhost`, that is
+        /// `preferred`, or the context's, or `fallback`.
         func run(
-            defaultVhost: String? = nil, to other: RemoteTarget? = nil, in otherVhost: String? = nil,
+            preferring preferred: String? = nil, otherwise fallback: String = "/", to other: RemoteTarget? = nil,
+            in otherVhost: String? = nil,
             _ make: (String) -> MoveOrder
         ) async throws {
             let selection: MessageSelection
@@ -135,62 +157,100 @@ struct MessagesCommand: ParsableCommand {
                 throw Failure("name a broker: --connect localhost, or --context NAME", .usage)
             }
             try await remote.withEndpoint { endpoint, target in
-                var order = make(vhost ?? defaultVhost ?? target.context?.vhost ?? "/")
+                var order = make(vhost ?? preferred ?? target.context?.vhost ?? fallback)
                 (order.selection, order.count) = (selection, count ?? order.count)
-                for broker in [target] + (other.map { [$0] } ?? []) { try broker.checkAllowed(unlock: unlock) }
-                var (destination, place): (MessageMover.Destination?, String) = (nil, "")
+                order.allowsConversion = allowConversion
+                let brokers = [target] + (other.map { [$0] } ?? [])
+                if !noCopy, target.context?.allowsCopies != false {
+                    order.safetyCopies = Self.log.copies(
+                        of: target.context?.name ?? target.endpoints.map(\.address).min() ?? "")
+                }
+                for broker in brokers { try broker.checkAllowed(unlock: unlock) }
+                var destination: MessageMover.Destination?
+                var place = "Queue \(order.from.name) in vhost \(order.from.vhost) on \(endpoint.address)"
                 if other != nil || otherVhost != nil {
                     let (far, farVhost) = (other ?? target, otherVhost ?? order.from.vhost)
                     let farEndpoint = far.endpoints[try await RemoteEndpoint.firstOverview(of: far.endpoints).place]
                     destination = MessageMover.Destination(far.mover, at: farEndpoint, vhost: farVhost)
-                    place = " in vhost \(farVhost) on \(farEndpoint.address)"
+                    place += "; the target is in vhost \(farVhost) on \(farEndpoint.address)"
                 }
                 for killed in try Self.log.claimInterruptedMoves() {
                     Main.standardError("warren: \(killed.interruption.visible)")
                 }
-                try await ask(order, at: endpoint, targetPlace: place)
-                let tally = try await carryOut(order, by: target.mover, at: endpoint, to: destination)
-                guard !tally.isComplete, tally.moved < order.count else { return }
-                throw Failure("not all have gone", .no)
+                let tally: MoveTally
+                if order.target == .origin, !yes, LoginPrompt.isAvailable {
+                    tally = try await sendBack(order, by: target.mover, at: endpoint, place: place)
+                } else {
+                    let plan = try await target.mover.plan(order, at: endpoint, to: destination)
+                    try ask(plan, place: place)
+                    tally = try await carryOut(order, at: endpoint) { [order, destination, yes] report in
+                        // After a question the broker may have changed.
+                        let plan = yes ? plan : try await target.mover.plan(order, at: endpoint, to: destination)
+                        return try await target.mover.move(plan, at: endpoint, to: destination, report: report)
+                    }
+                }
+                Main.standardOutput("\(order.from.name): \(tally.words(order))".visible)
+                if tally.atRisk.contains(where: \.wereReturned) { throw Failure("messages may have been dropped", .no) }
+                if !tally.isComplete, tally.moved < order.count || tally.unsure > 0 {
+                    throw Failure("not all messages were moved", .no)
+                }
             }
         }
 
-        private func ask(_ order: MoveOrder, at endpoint: RemoteEndpoint, targetPlace: String) async throws {
-            let queue = "\(order.from.name) in vhost \(order.from.vhost) on \(endpoint.address)"
-            let which =
-                (count.map { "up to \($0.grouped) " } ?? "the ") + "messages" + (only.isEmpty ? "" : " with \(only)")
-            var lines: [String]
-            if case .file(let file) = order.source {
-                lines = ["Publishes \(which) of \(file.path) to \(queue)."]
-                if file.firstLine == nil {
-                    lines[0] += " If the same restore has stopped before, it goes on there; --from-line 1 does not."
-                }
-            } else {
-                let removal = order.keeps ? "They stay in the queue." : "Each is removed once it is safe there."
-                lines = ["Sends \(which) of \(queue) to \(order.target.words)\(targetPlace). \(removal)"]
+        /// Says what will happen, and asks unless `--yes` was given. With `--yes`, only an order with warnings is described.
+        private func ask(_ plan: MovePlan, place: String) throws {
+            let (notice, order) = (MoveNotice(plan), plan.order)
+            if yes, notice.warnings.isEmpty { return }
+            var lines = [
+                "\(place).", order.isLook ? "The messages must be read to find their origins." : order.summary,
+            ]
+            if case .file(let file) = order.source, file.firstLine == nil {
+                lines.append("If the same restore has stopped before, it goes on there; --from-line 1 does not.")
             }
-            if order.publishes { lines.append(MoveOrder.changes) }
-            let effect = order.source == .queue ? try await RequeueEffect.read(order.from, at: endpoint) : nil
-            if let effect, order.holdsMessages || effect.mayDrop {
-                lines.append("Messages that are read and do not go are put back. " + effect.warning)
-            }
-            if yes, effect?.mayDrop != true { return }
-            for line in lines { Main.standardError(line.visible) }
+            for line in lines + notice.lines { Main.standardError(line.visible) }
             if yes { return }
             guard LoginPrompt.isAvailable else {
                 throw Failure("nothing was done; --yes goes on without a question", .no)
             }
-            let needsName = effect?.mayDrop == true
-            Main.standardError(needsName ? "Type the queue's name to go on: " : "Go on? [y/N] ", terminator: "")
+            Main.standardError(notice.risksLoss ? "Type the queue's name to go on: " : "Go on? [y/N] ", terminator: "")
             let answer = readLine() ?? ""
-            guard needsName ? answer == order.from.name : ["y", "yes"].contains(answer.lowercased()) else {
-                throw Failure("nothing was done", .no)
+            guard notice.risksLoss ? answer == order.from.name : ["y", "yes"].contains(answer.lowercased()) else {
+                throw Failure("no message was moved", .no)
             }
         }
 
+        /// Holds the messages, so that the question can list where they will go.
+        private func sendBack(
+            _ order: MoveOrder, by mover: MessageMover, at endpoint: RemoteEndpoint, place: String
+        ) async throws -> MoveTally {
+            let look = try await MovePlan.read(order.look, at: endpoint)
+            if !MoveNotice(look).warnings.isEmpty { try ask(look, place: place) }
+            let reading = ReadOrder.queue(order.from, count: look.order.count, safetyCopies: order.safetyCopies)
+            let source = try await mover.begin(reading, at: endpoint)
+            let result = await Result {
+                var held: [ReadMessage] = []
+                while source.hold?.isReading == true {
+                    try await Task.sleep(for: .milliseconds(20))
+                    held += try source.dequeue(atMost: .max)
+                }
+                let listed = order.listing(held, waiting: source.hold?.waiting ?? 0)
+                guard listed.count > 0, let holder = source as? any MessageMoving else { return MoveTally() }
+                try ask(try await MovePlan.read(listed, at: endpoint), place: place)
+                return try await carryOut(listed, at: endpoint) {
+                    try await holder.move(listed, at: endpoint, report: $0)
+                }
+            }
+            await source.close()
+            let risk = source.hold?.atRisk
+            if case .failure = result, let risk { Main.standardError("warren: \(risk.clause.visible)") }
+            var tally = try result.get()
+            tally.atRisk += risk.map { [$0] } ?? []
+            return tally
+        }
+
         private func carryOut(
-            _ order: MoveOrder, by mover: MessageMover, at endpoint: RemoteEndpoint,
-            to destination: MessageMover.Destination?
+            _ order: MoveOrder, at endpoint: RemoteEndpoint,
+            _ move: @escaping @Sendable (_ report: @escaping @Sendable (MoveTally) -> Void) async throws -> MoveTally
         ) async throws -> MoveTally {
             // A limit on the size of files then fails the write, as a full disk does.
             signal(SIGXFSZ, SIG_IGN)
@@ -208,10 +268,10 @@ struct MessagesCommand: ParsableCommand {
                 }
                 let tally = try await Self.log.record(order, at: endpoint.address) {
                     defer { progress.end() }
-                    guard let destination else { return try await mover.move(order, at: endpoint, report: report) }
-                    return try await mover.move(order, at: endpoint, to: destination, report: report)
+                    return try await move(report)
                 }
-                Main.standardOutput("\(order.from.name): \(tally.words(order))".visible)
+                // After a signal the command ends here.
+                if Task.isCancelled { Main.standardOutput("\(order.from.name): \(tally.words(order))".visible) }
                 return tally
             }
         }

@@ -124,6 +124,7 @@ struct RemoteTarget {
         settings.context = context.map(ContextLabel.init)
         settings.lock = lock
         settings.isReadOnly = settings.isReadOnly || context?.isReadOnly == true
+        settings.allowsCopies = context?.allowsCopies ?? true
         settings.queues.vhost = context?.vhost
         settings.amqpAddress = amqp.describe
         let mover = MessageMover(fallback: ShovelMover(endpoints: endpoints), origin: origin, addresses: amqp.find)

@@ -1,6 +1,7 @@
 import AMQPClient
 import Broker
 import Drills
+import Foundation
 import LocalCluster
 import ManagementModel
 import Messages
@@ -23,5 +24,13 @@ extension RunningServices {
     func drills() throws -> BrokerDrills {
         let addresses = try uris
         return BrokerDrills(management: [endpoint]) { _ throws(EndpointError) in addresses }
+    }
+}
+
+extension BrokerOptions {
+    /// All embedded brokers have the same address. Only the data directory says whether two are the same broker.
+    var identity: String {
+        "embedded "
+            + (data.map { URL(filePath: $0).resolvingSymlinksInPath().path(percentEncoded: false) } ?? "\(UUID())")
     }
 }

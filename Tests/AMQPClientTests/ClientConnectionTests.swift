@@ -68,7 +68,7 @@ struct ClientConnectionTests {
                 channel.onReturn = { arrived.yield(Seen($0)) }
                 channel.onDelivery = { delivery in
                     arrived.yield(Seen(delivery.message))
-                    guard delivery.message.published.routingKey == "q" else { return }
+                    guard delivery.message.published.routingKey == Array("q".utf8) else { return }
                     var writer = WireWriter()
                     try? ContentHeader.rewriteProperties(of: delivery.message.header, into: &writer) { _ in .keep }
                     let onward = PublishTemplate(routingKey: "next")
@@ -99,7 +99,9 @@ struct ClientConnectionTests {
         let body: String
 
         init(_ message: ClientMessage) {
-            (exchange, key) = message.published
+            (exchange, key) = (
+                message.published.exchange, String(decoding: message.published.routingKey, as: UTF8.self)
+            )
             properties = try? ContentHeader(decoding: message.header).properties
             body = String(decoding: message.body, as: UTF8.self)
         }

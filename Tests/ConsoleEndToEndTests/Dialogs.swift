@@ -37,7 +37,7 @@ extension TmuxSession {
     private func waitUntilDialogListens() async throws {
         try await Task.sleep(for: .confirmDelay)
         try await wait(for: "a dialog that takes keys") { screen in
-            !screen.contains { $0.contains(/Reading (?:the .* again|what goes)/) }
+            !screen.contains { $0.contains(/Reading (?:the .* again|what goes)|Checking the queues/) }
         }
     }
 

@@ -31,6 +31,12 @@ extension ConsoleState {
         return next
     }
 
+    /// Presses some keys, lets the form find nothing to warn of, and sends it.
+    fileprivate mutating func submit(after keys: [Key]) -> [Effect] {
+        let effects = press(keys + [.enter, .enter])
+        return effects + answer(effects)
+    }
+
     /// What the open confirmation says.
     fileprivate var prose: String {
         guard case .known(let radius)? = (dialog as? ConfirmDialog)?.lookup else { return "" }
@@ -54,10 +60,12 @@ struct BrowserTests {
         }
     }
 
-    @Test("a whole group is sent back by four keys; those that have gone leave the list")
+    @Test(
+        "the largest group is sent back by four keys, wherever the selection was; those that have gone leave the list")
     func sendBack() throws {
         var state = try Given.browser()
-        let effects = state.press([.tab, "M", .enter, .enter])
+        _ = state.press(["j"])
+        let effects = state.submit(after: [.tab, "M"])
         let (mutation, order) = (try #require(effects.performed), try #require(effects.order))
         #expect(order.target == .origin && !order.keeps && order.listed.map(\.tag) == [1, 3, 5, 7, 9, 11])
         var tally = MoveTally()
@@ -102,7 +110,7 @@ struct BrowserTests {
         #expect(!state.update(.tick, at: state.now + .seconds(119)).contains(stop))
         #expect(state.update(.tick, at: state.now + .seconds(1)).contains(stop) && state.shows("put back"))
         #expect(state.refusal(of: .dropMessages) == "the messages are back in their queue; r reads them again")
-        #expect(state.press(["M", .enter, .enter]).order?.keeps == true)
+        #expect(state.submit(after: ["M"]).order?.keeps == true)
     }
 
     @Test("every other panel says what is held, and keys there do not keep it")
@@ -115,24 +123,115 @@ struct BrowserTests {
     }
 
     @Test(
-        "where one more delivery could drop a message, the queue is read only after its name is typed",
+        "the form says what a return could drop; without a safety copy the queue's name must be typed",
         arguments: [
-            ("3.10.8", 1, true), ("4.3.6", 1, true), ("4.1.0", nil, true), ("4.3.6", nil, false),
+            ("3.13.7", -1, true), ("4.3.6", 1, true), ("4.1.0", nil, true), ("4.3.6", nil, false),
             ("3.10.8", nil, false),
-        ]
-            as [(String, Int?, Bool)], [["m"], typed("Mattic") + [.tab, .tab, .tab, "x"]] as [[Key]])
-    func deliveryLimit(broker: (version: String, limit: Int?, asks: Bool), keys: [Key]) async throws {
+        ] as [(String, Int?, Bool)], [true, false])
+    func deliveryLimit(broker: (version: String, limit: Int?, warns: Bool), allowsCopies: Bool) async throws {
         var queue = Fixture.queue("invoices", "quorum", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
         // The list on the screen does not have the limit yet.
-        var state = try Fixture.console(monitor: Fixture.monitor(queues: [queue]))
+        var state = try Fixture.console(columns: 120, rows: 40, monitor: Fixture.monitor(queues: [queue]))
+        state.settings.actionLog = ActionLog(file: URL(filePath: "/state/actions.jsonl"))
+        state.settings.allowsCopies = allowsCopies
         queue.arguments["x-delivery-limit"] = broker.limit.map(JSONValue.integer)
-        let asking = state.press(keys + [.enter, .enter])
-        #expect(asking.performed == nil)
-        let effects = await state.read(asking, queue, version: broker.version)
-        #expect((effects.performed == nil) == broker.asks)
-        guard broker.asks else { return }
-        #expect(state.prose.contains("a message is dropped") && state.press([.tab, .tab, .enter]).performed == nil)
+        queue.members = nil
+        _ = await state.read(state.press(["m"]), queue, version: broker.version)
+        #expect(state.shows("counts") == broker.warns && state.shows("safety copy") == allowsCopies)
+        #expect(state.shows(allowsCopies ? "saved to a copy" : "No copy is kept") == broker.warns)
+        let effects = state.press([.enter, .enter])
+        guard broker.warns, !allowsCopies else { return #expect(effects.performed != nil) }
+        #expect(await state.read(effects, queue, version: broker.version).performed == nil)
+        #expect(state.press([.tab, .tab, .enter]).performed == nil)
         #expect(state.press([.backTab] + typed("invoices") + [.enter]).performed != nil)
+    }
+
+    @Test("a form that is sent before its warnings were shown leads to a confirmation with them")
+    func hurried() async throws {
+        var queue = Fixture.queue("invoices", "classic", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
+        var state = try Fixture.console(monitor: Fixture.monitor(queues: [queue]))
+        state.settings.actionLog = ActionLog(file: URL(filePath: "/state/actions.jsonl"))
+        queue.arguments["x-shred-after"] = 5
+        #expect(await state.read(state.press(["m", .enter, .enter]), queue).performed == nil)
+        #expect(state.prose.contains("does not know the setting x-shred-after") && state.press(["y"]).performed != nil)
+    }
+
+    @Test(
+        "sending back from the list reads the messages, lists each destination with its count, and then puts the rest back"
+    )
+    func sendBackFromList() async throws {
+        let queues = ["invoices", "orders.eu", "mail"].map {
+            Fixture.queue($0, "classic", ready: $0 == "invoices" ? 12 : 0, unacked: 0, rates: (0, 0, 0), consumers: 0)
+        }
+        var state = try Fixture.console(columns: 120, rows: 40, monitor: Fixture.monitor(queues: queues))
+        #expect(state.submit(after: ["M", .tab, .left]).performed?.words.verb == "read" && state.panel == .queues)
+        try state.arrive((0..<12).map(Given.deadLetter))
+        var hold = HoldStatus()
+        (hold.held, hold.waiting, hold.isReading) = (12, 30, false)
+        let ticket = try #require(state.feed).ticket
+        for case .reread(let reading, let mutation) in state.update(.read(.holds(ticket, hold)), at: state.now) {
+            _ = state.update(
+                .reread(reading, await mutation.readAnew(FixtureEndpoint(queueList: queues))), at: state.now)
+        }
+        for text in ["6 to orders.eu", "4 to mail", "2 stay: their headers", "up to 30 more"] {
+            #expect(state.shows(text), "\(text)")
+        }
+        let effects = state.press(["y"])
+        let (mutation, order) = (try #require(effects.performed), try #require(effects.order))
+        #expect(order.listed.count == 12 && order.remainder == 30)
+        #expect(
+            state.update(.performed(mutation, .success(.moved(MoveTally(), by: order))), at: state.now).contains(
+                .read(.stop(ticket))))
+    }
+
+    @Test("a framework's errors are grouped by origin and first line, and a stack trace is shown as lines")
+    func frameworkErrors() {
+        func failed(at time: String) -> ReadMessage {
+            var message = Given.message(0)
+            let details =
+                "5 unhandled exceptions: \(time): System.TimeoutException: no answer\r\n   at Shop.Pay()\r\n\tat Shop.Main()"
+            message.properties.headers = [
+                "rbs2-source-queue": .string("Sales"), "rbs2-error-details": .string(details),
+            ]
+            return message
+        }
+        let labels = Set(["10:00:01", "10:07:30"].map { Grouping.cause.label(of: failed(at: $0)) })
+        #expect(labels == ["failed from Sales: System.TimeoutException: no answer"])
+        let page = MessagePage(failed(at: ""), MessagePage.Source(number: 0, width: 80), utcOffset: .zero)
+        #expect(page.lines.map { $0.map(\.text).joined() }.contains(["     at Shop.Pay()", "      at Shop.Main()"]))
+    }
+
+    @Test("brokers and queues whose names look alike as file names still get copies of their own")
+    func separateCopies() {
+        let log = ActionLog(file: URL(filePath: "/state/actions.jsonl"))
+        let brokers = ["тест", "прод", "a b", "a-b", "http://mq:1", "http://mq/1"]
+        #expect(
+            Set(brokers.map(log.copies(of:))).count == brokers.count && log.copies(of: "prod") == "/state/copies/prod")
+        let queues = [("/", "a b"), ("/", "a-b"), ("eu", "a-b")].map { QueueID(vhost: $0, name: $1) }
+        #expect(Set(queues.map { $0.fileName(at: Date(timeIntervalSince1970: 0)) }).count == queues.count)
+    }
+
+    @Test("the question about many queues lists each with its vhost, page by page, and offers a copy of each")
+    func bulkWithCopies() throws {
+        let queues = (10..<50).map { number in
+            var queue = Fixture.queue("q\(number)", "classic", ready: 1, unacked: 0, rates: (0, 0, 0), consumers: 0)
+            queue.vhost = number < 30 ? "eu" : "us"
+            return queue
+        }
+        var state = try Fixture.console(monitor: Fixture.monitor(queues: queues))
+        state.settings.actionLog = ActionLog(file: URL(filePath: "/state/actions.jsonl"))
+        _ = state.press(["*", "p"])
+        var unseen = queues.map { "\($0.name) in vhost \($0.vhost)" }
+        for _ in 0..<4 {
+            unseen.removeAll(where: state.shows)
+            _ = state.press([.pageDown])
+        }
+        #expect(unseen == [])
+        let reading = state.press([.up, " "])
+        #expect(state.press(["y"]).performed == nil, "the queues are read first")
+        _ = state.answer(reading)
+        guard case .file(let path)? = state.press(["y"]).order?.target else { throw EndpointError.malformed("no copy") }
+        #expect(path.hasPrefix("\(state.copiesDirectory ?? "")/q10-") && state.bulkRun?.total == 40)
     }
 
     @Test("without AMQP the messages are only viewed, and the panel says that headers may differ")
@@ -162,7 +261,7 @@ struct BrowserTests {
         _ = state.press(["e"]) + state.update(.edited(.success(new + [10])), at: state.now + .seconds(600))
         #expect(state.feed?.isHolding == true && state.press([.escape, "e"]) == [.edit(new, isJSON: true)])
         _ = state.update(.edited(.success(new)), at: state.now)
-        let order = try #require(state.press([.enter, .enter]).order)
+        let order = try #require(state.submit(after: []).order)
         #expect(order.body == new && order.target == .origin && order.listed.map(\.tag) == [1])
     }
 
@@ -174,7 +273,7 @@ struct BrowserTests {
         ] as [(String, String?, String?)])
     func unpacking(base64: String, named: String?, encoding: String?) throws {
         var message = ReadMessage(
-            exchange: "", routingKey: "", body: Array(try #require(Data(base64Encoded: base64))), receivedAt: 0)
+            exchange: "", key: [], body: Array(try #require(Data(base64Encoded: base64))), receivedAt: 0)
         message.properties.contentEncoding = named
         let body = ShownBody(message)
         #expect(body.encoding == encoding && (encoding == nil || body.text == #"{"a":1}"#))
@@ -185,7 +284,8 @@ struct BrowserTests {
     }
 
     @Test(
-        "a dead letter that has died twice is named by its first cause, and a header may have the name of a condition")
+        "a dead letter that has died twice is named by its consumer's failure, and a header may have the name of a condition"
+    )
     func twoDeaths() throws {
         var message = Given.deadLetter(0)
         let deaths: [FieldTable] = [
@@ -193,8 +293,8 @@ struct BrowserTests {
             ["reason": .string("rejected"), "queue": .string("orders")],
         ]
         message.properties.headers = ["x-death": .array(deaths.map(FieldValue.table)), "reason": .string("timeout")]
-        #expect(Grouping.cause.label(of: message) == "rejected from orders, then expired")
-        #expect(try MessageSelection(parsing: "header.reason=timeout reason=expired").matches(message))
+        #expect(Grouping.cause.label(of: message) == "rejected from orders")
+        #expect(try MessageSelection(parsing: "header.reason=timeout reason=rejected origin=orders").matches(message))
         #expect(Grouping.all(for: [message]).last?.label(of: message) == "timeout")
     }
 
@@ -215,7 +315,7 @@ struct BrowserTests {
         let switching = state.press([.up, " "])
         #expect(state.press(["y"]).performed == nil, "the queue is read again first")
         _ = await state.read(switching, queue)
-        #expect(state.prose.contains("go to a copy, about 23M: /state/copies/http-mq.example-15672/invoices-"))
+        #expect(state.prose.contains("go to a copy, about 23M: \(state.copiesDirectory ?? "")/invoices-"))
         let effects = state.press(["y"])
         let (mutation, order) = (try #require(effects.performed), try #require(effects.order))
         guard case .file(let path) = order.target else { throw EndpointError.malformed("\(order.target)") }
@@ -224,9 +324,13 @@ struct BrowserTests {
         _ = state.update(.performed(mutation, .success(.moved(tally, by: order))), at: state.now)
         #expect(state.status?.text == "purge invoices: 20,000 messages saved and removed; u brings them back")
         for nextLine in [12_001, nil] {
-            let undoing = state.press(["u", "y"])
+            _ = await state.read(state.press(["u"]), queue)
+            let undoing = state.press(["y"])
             let restore = try #require(undoing.order)
-            #expect(restore.source == .file(RestoreFile(path: path, notes: "/state/restores", checksQueue: true)))
+            #expect(
+                restore.source
+                    == .file(RestoreFile(path: path, notes: "/state/restores", savedVhost: "/", savedQueue: "invoices"))
+            )
             tally.nextLine = nextLine
             _ = state.update(
                 .performed(try #require(undoing.performed), .success(.moved(tally, by: restore))), at: state.now)

@@ -76,7 +76,7 @@ struct ActionCheck {
             #expect(state.status?.text.hasPrefix("unbind: choose a binding") == true)
         case .undo:
             _ = press()
-            #expect(state.status?.text == "undo: nothing to undo; U lists the copies of purged queues")
+            #expect(state.status?.text == "undo: nothing to undo; U lists the copies of messages")
         case .restartShovel, .restartLink, .enableFlag: checkPlugins()
         case .faster: #expect(press().isEmpty && state.status?.text == "faster: only in warren replay")
         case .savePast:

@@ -76,7 +76,8 @@ private func yes() throws {
     for (reason, time, outcome) in [(nil, 300, .confirmed), (nil, 299, .stays), ("Many", 300, .stays)]
         as [(String?, Int, ConfirmDialog.Outcome)]
     {
-        var bulk = BulkDialog("Purge?", button: "Purge", mutations: purge, typingReason: reason, at: .zero) { _ in [] }
+        let variant = BulkDialog.Variant(mutations: purge, typingReason: reason) { _ in [] }
+        var bulk = BulkDialog("Purge?", button: "Purge", variant, at: .zero)
         #expect(bulk.press("y", at: .milliseconds(time)) == outcome)
     }
 }

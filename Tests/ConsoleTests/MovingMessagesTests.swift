@@ -3,10 +3,9 @@ import ManagementModel
 import MessagesModel
 import Terminal
 import Testing
+import Topology
 
 @testable import Console
-
-private struct NoForm: Error {}
 
 @Suite("Moving messages from the console")
 struct MovingMessagesTests {
@@ -33,44 +32,13 @@ struct MovingMessagesTests {
         #expect(state.answer(reading).first == .perform(.move(order)))
     }
 
-    @Test("what a move gives back may count as delivered: the form says after how often a message is dropped")
-    func deliveryLimit() throws {
-        var queue = Fixture.queue("invoices", "quorum", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 1)
-        queue.deliveryLimit = 20
-        for (version, isSaid) in [("4.0.5", true), ("4.3.6", false)] {
-            let broker = EndpointCapabilities(product: .rabbitMQ, version: version)
-            var state = try Fixture.console(
-                columns: 120, rows: 36, monitor: Fixture.monitor(queues: [queue], capabilities: broker))
-            _ = state.press(["M"])
-            guard let form = state.dialog as? Form, let warning = form.warning else { throw NoForm() }
-            let cause = isSaid ? "Each return counts" : "Only a lost connection counts"
-            #expect(warning.hasSuffix("\(cause) as a failed delivery: after 20 a message is dropped."))
-        }
-    }
-
-    @Test("RabbitMQ 4.0 to 4.2 drop a message after 20 looks: the forms say so even if the limit is not reported")
-    func unreportedLimit() throws {
-        var queue = Fixture.queue("invoices", "quorum", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 1)
-        for (version, isSaid) in [("3.13.7", false), ("4.0.5", true), ("4.2.9", true), ("4.3.6", false)] {
-            let broker = EndpointCapabilities(product: .rabbitMQ, version: version)
-            for key in ["m", "M"] as [Key] {
-                var state = try Fixture.console(monitor: Fixture.monitor(queues: [queue], capabilities: broker))
-                _ = state.press([key])
-                guard let form = state.dialog as? Form, let warning = form.warning else { throw NoForm() }
-                #expect(warning.contains("Each return counts as a failed delivery: after 20 ") == isSaid)
-            }
-        }
-        queue.arguments = ["x-delivery-limit": .integer(-1)]
-        #expect(RequeueEffect(queue, EndpointCapabilities(product: .rabbitMQ, version: "4.0.5")).mayDrop == false)
-    }
-
     @Test("what cannot be moved is said in the form, and nothing is sent")
     func problems() throws {
         var state = try Fixture.console(monitor: Fixture.objects())
         for (to, only, problem) in [
             ("", "", "enter the target queue"), ("invoices", "", "the target must be another queue"),
             ("attic", "age>2", "an age is a number with s, m, h or d, such as age>2h"),
-            ("attic", "reason=bad", "a reason is one of rejected, expired, maxlen, delivery_limit"),
+            ("attic", "reason=bad", "a reason is one of rejected, expired, maxlen, delivery_limit, failed"),
         ] {
             _ = state.press(["M"])
             _ = type(to, &state)
@@ -104,7 +72,7 @@ struct MovingMessagesTests {
 
         #expect(state.press(["S"]) == [.stop(.move)])
         tally.moved = 5_000
-        tally.foreign = 3
+        tally.staying[.foreignUser] = 3
         tally.unsure = 40
         tally.problem = "the broker closed the connection"
         _ = state.update(.performed(.move(order), .success(.moved(tally, by: order))), at: state.now)
@@ -121,12 +89,14 @@ struct MovingMessagesTests {
     func nothing() throws {
         var (state, tally) = (try Fixture.console(monitor: Fixture.objects()), MoveTally())
         let order = MoveOrder(from: Self.invoices, to: .origin)
-        for reason in ["the queue has no ready message", "7 stay: they name no origin, or that queue is gone"] {
+        for reason in [
+            "the queue has no ready message", "7 stay: their headers do not name exactly one other queue that exists",
+        ] {
             _ = state.update(.performed(.move(order), .success(.moved(tally, by: order))), at: state.now)
             #expect(
                 state.status?.outcome == .warning && state.status?.text.hasSuffix("0 messages moved; \(reason)") == true
             )
-            tally.unroutable = 7
+            tally.staying[.noOrigin] = 7
         }
     }
 
@@ -141,7 +111,7 @@ struct MovingMessagesTests {
         func plan(to queue: String) async throws(EndpointError) -> MovePlan {
             try await MovePlan.read(MoveOrder(from: Self.invoices, to: .queue(queue), count: 1), at: endpoint)
         }
-        #expect(try await plan(to: "attic").limits.isEmpty)
+        #expect(try await plan(to: "attic").targetQueue?.queue.name == "attic")
         let reasons = [
             "journal": "journal is a stream and drops headers that are lists or tables",
             "attic\n": "RabbitMQ drops line breaks from a name, and would use another object",

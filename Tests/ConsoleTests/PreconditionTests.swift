@@ -61,7 +61,7 @@ private let impossible = [
     Impossible("get where the node is down", .browse, "its node rabbit@mq-1 is down") { monitor in
         monitor.nodes.value?[0].running = false
     },
-    Impossible("take back what was not deleted", .undo, "nothing to undo; U lists the copies of purged queues"),
+    Impossible("take back what was not deleted", .undo, "nothing to undo; U lists the copies of messages"),
     Impossible(
         "add a member on 3.12", .addReplica, "the console needs 3.13 or later", after: ["2", .enter],
         broker(.rabbitMQ, "3.12.1")

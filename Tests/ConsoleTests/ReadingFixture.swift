@@ -16,7 +16,7 @@ enum ReadingFixture {
 
     static func message(_ number: Int, body: String? = nil, offset: Int? = nil) -> ReadMessage {
         var message = ReadMessage(
-            exchange: "orders", routingKey: number.isMultiple(of: 2) ? "order.eu" : "order.us",
+            exchange: "orders", key: Array((number.isMultiple(of: 2) ? "order.eu" : "order.us").utf8),
             body: Array((body ?? #"{"id":\#(number),"total":19.90,"items":[]}"#).utf8),
             receivedAt: 1_798_260_000_000 + number * 250)
         message.properties = BasicProperties(
@@ -60,10 +60,7 @@ enum ReadingFixture {
         var state = try Fixture.console(columns: size.columns, rows: size.rows, monitor: monitor)
         let reading = state.press(["m", .enter, .enter])
         _ = state.answer(reading)
-        try state.arrive((0..<count).map(deadLetter))
-        var hold = HoldStatus()
-        (hold.held, hold.isReading) = (count, false)
-        _ = state.update(.read(.holds(try #require(state.feed).ticket, hold)), at: state.now)
+        try state.hold((0..<count).map(deadLetter))
         return state
     }
 
@@ -112,6 +109,15 @@ extension ConsoleState {
         return update(.read(.arrived(feed.ticket, messages, feed.isTail ? status : nil)), at: now)
     }
 
+    /// Lets the reading of a queue get these messages, and end.
+    @discardableResult
+    mutating func hold(_ messages: [ReadMessage]) throws -> [Effect] {
+        try arrive(messages)
+        var hold = HoldStatus()
+        (hold.held, hold.isReading) = (messages.count, false)
+        return update(.read(.holds(try #require(feed).ticket, hold)), at: now)
+    }
+
     /// Whether a line of the screen contains a text.
     func shows(_ text: String) -> Bool { lines.contains { $0.contains(text) } }
 }
@@ -139,7 +145,7 @@ extension ActionCheck {
                 effects == [
                     .request(
                         AnyRequest(
-                            base: ListCopies(folder: "/state/copies/http-mq.example-15672", notes: "/state/restores")))
+                            base: ListCopies(folder: state.copiesDirectory ?? "", notes: "/state/restores")))
                 ])
         }
     }

@@ -206,7 +206,7 @@ func bulkTyped() throws {
 func undo() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
     _ = state.press(["u"])
-    #expect(state.lines[22].contains("nothing to undo; U lists the copies of purged queues"))
+    #expect(state.lines[22].contains("nothing to undo; U lists the copies of messages"))
     guard case .reread(let ticket, _)? = state.press([.control("d")]).first else { return }
     var queue = Fixture.queue("invoices", "quorum", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
     queue.arguments = ["x-max-length": 50_000]
@@ -279,7 +279,7 @@ func undoAgain() throws {
         _ = state.update(.performed(declare, result), at: state.now)
     }
     _ = state.press(["u"])
-    #expect(state.status?.text.contains("nothing to undo; U lists the copies of purged queues") == true)
+    #expect(state.status?.text.contains("nothing to undo; U lists the copies of messages") == true)
 }
 
 @Test("the action menu names what can be done to the selection and nothing else, with its key, and does it")

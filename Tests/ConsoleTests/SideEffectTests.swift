@@ -222,7 +222,7 @@ struct SideEffectTests {
         let effects = SideEffects(warnings: [.deadLettersLost: ["a"], .alternateLost: ["b"], .retention: ["c"]])
         let asked = state.press([.control("d")])
         _ = state.answer(asked, with: effects)
-        #expect(state.render().text.contains(" more lines "))
+        #expect(state.render().text.contains(" 3 more: pgdn "))
     }
 
     @Test("a protected queue or vhost cannot be deleted, and the key says why")

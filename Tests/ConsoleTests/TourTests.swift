@@ -58,13 +58,22 @@ private struct Tourist {
             let key = try #require(
                 word == "name" ? "q" : named[word] ?? (word.count == 1 ? word.first.map(Key.character) : nil), "\(line)"
             )
-            let effects = state.press([key])
-            _ = state.answer(effects)
-            for case .perform(let mutation) in effects { perform(mutation) }
+            try carryOut(state.press([key]))
         }
     }
 
+    private mutating func carryOut(_ effects: [Effect]) throws {
+        for case .perform(let mutation) in effects { perform(mutation) }
+        var next = state.answer(effects)
+        if let feed = state.feed, feed.isActive, feed.sendBack != nil, feed.hold == nil {
+            next += try state.hold((0..<deadLetters).map(ReadingFixture.deadLetter))
+        }
+        if !next.isEmpty { try carryOut(next) }
+    }
+
     private mutating func perform(_ mutation: Mutation) {
+        // A reading lasts until its messages are put back.
+        guard mutation.words.verb != "read" else { return }
         changes.append("\(mutation.words.verb) \(mutation.target.name)")
         var result = mutation.words.verb == "purge" ? MutationResult.removed(3_000) : .accepted
         if let order = mutation.request as? MoveOrder, order.target == .origin {

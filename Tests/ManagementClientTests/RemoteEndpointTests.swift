@@ -708,8 +708,7 @@ import Testing
     /// Starts a move by a shovel and stops it at its first report. The broker gives these numbers of ready messages one
     /// after the other, the last one again and again, and answers with `removal` when the shovel is deleted.
     private func stoppedMove(ready: [Int], removal: ScriptedServer.Reply) async throws -> MoveTally {
-        // The plan of the move reads the queue first.
-        let counts = Mutex([0] + ready)
+        let counts = Mutex(ready)
         let answer: @Sendable (ScriptedServer.Request) -> ScriptedServer.Reply = { request in
             if request.line.hasPrefix("DELETE") { return removal }
             if request.line.hasSuffix("overview") { return .json(Self.rabbit) }

@@ -5,6 +5,7 @@ import Auth
 import Broker
 import ManagementModel
 import MessagesModel
+import TestSupport
 import Testing
 
 @testable import Messages
@@ -28,6 +29,49 @@ struct ConnectedBroker {
         }
         // The answer comes after all publishes.
         try await channel.call(QueueDeclare(queue: queue, passive: true))
+    }
+
+    func publish(to exchange: String, key: String) async throws {
+        try await publish(to: exchange, key: Array(key.utf8))
+    }
+
+    func publish(to exchange: String, key: [UInt8]) async throws {
+        let template = PublishTemplate(exchange: exchange, key: key)
+        channel.onLoop { channel in key.withUnsafeBytes { channel.publish(template, body: $0) } }
+        try await channel.call(ExchangeDeclare(exchange: exchange, passive: true))
+    }
+
+    func bind(_ queue: String, to exchange: String, _ key: String) async throws {
+        try await channel.call(QueueBind(queue: queue, exchange: exchange, routingKey: key))
+    }
+
+    /// Rejects every ready message of a queue, as a failing consumer does.
+    @discardableResult
+    func rejectAll(_ queue: String) async throws -> [ReadMessage] {
+        let (messages, arrived) = AsyncStream.makeStream(of: ReadMessage.self)
+        channel.onLoop { channel in
+            channel.onDelivery = { [unowned channel] in
+                arrived.yield(ReadMessage($0.message))
+                channel.reject($0.tag, requeue: false)
+            }
+        }
+        while case .basicGetOK = try await channel.call(BasicGet(queue: queue)) {}
+        arrived.finish()
+        return await messages.reduce(into: []) { $0.append($1) }
+    }
+
+    /// Holds the first messages of a queue, as the browser does.
+    func hold(_ queue: QueueID, count: Int = 100, copies: String? = nil) async throws -> (
+        hold: QueueHold, messages: [ReadMessage]
+    ) {
+        let source = try await mover.begin(.queue(queue, count: count, safetyCopies: copies), at: endpoint)
+        let hold = try #require(source as? QueueHold)
+        var messages: [ReadMessage] = []
+        try await eventually("the end of the reading") {
+            messages += try hold.dequeue(atMost: .max)
+            return hold.hold?.isReading == false ? true : nil
+        }
+        return (hold, messages)
     }
 
     func ready(_ queue: String) async throws -> Int {

@@ -3,6 +3,7 @@ import AMQPClient
 import ManagementModel
 import MessagesModel
 import Testing
+import Topology
 
 @testable import Messages
 
@@ -36,7 +37,7 @@ struct HarmlessMoveTests {
             try await broker.publish(20, to: "old")
             let order = MoveOrder(
                 from: Self.old, to: .exchange("amq.direct"), count: 20, selection: try MessageSelection(parsing: "7"))
-            #expect(try await broker.move(order).unselected == 18)
+            #expect(try await broker.move(order).staying[.unselected] == 18)
             #expect(try await broker.drain("new").map(\.body) == ["m7", "m17"])
             #expect(try await broker.ready("old") == 18)
         }
@@ -170,11 +171,13 @@ struct HarmlessMoveTests {
             try await broker.declare("new", ["x-max-length": .int32(10)])
             let plan = try await MovePlan.read(
                 MoveOrder(from: Self.old, to: .queue("new"), count: 9), at: broker.endpoint)
-            var room = TargetRoom(plan, source: "old")
+            let target = try #require(plan.targetQueue)
+            let limits = [(queue: target.queue, capacity: try #require(target.capacity))]
+            var room = TargetRoom(source: "old")
             let reserved = [0, 8, 10].map { ready in
-                room.record(TargetRoom.Length(ready: ready), of: "new")
-                return (0..<10).count { _ in room.reserve(exchange: "", key: "new", headerBytes: 0, bodyBytes: 1) == nil
-                }
+                room.record(
+                    TargetRoom.Length(ready: ready), for: room.fullMeasurement(of: target.queue, limits[0].capacity))
+                return (0..<10).count { _ in room.reserve(in: limits, propertyBytes: 0, bodyBytes: 1) == nil }
             }
             #expect(reserved == [5, 1, 0])
         }

@@ -2,7 +2,6 @@ import AMQP
 import AMQPClient
 import ManagementModel
 import MessagesModel
-import TestSupport
 import Testing
 
 @testable import Messages
@@ -10,16 +9,6 @@ import Testing
 private let old = QueueID(vhost: "/", name: "old")
 
 extension ConnectedBroker {
-    fileprivate func hold(_ count: Int) async throws -> (hold: QueueHold, messages: [ReadMessage]) {
-        let hold = try #require(try await mover.begin(.queue(old, count: count), at: endpoint) as? QueueHold)
-        var messages: [ReadMessage] = []
-        try await eventually("the end of the reading") {
-            messages += try hold.dequeue(atMost: .max)
-            return hold.hold?.isReading == false ? true : nil
-        }
-        return (hold, messages)
-    }
-
     fileprivate func publish(bodies: [[UInt8]]) async throws {
         let template = PublishTemplate(routingKey: "old")
         channel.onLoop { channel in for body in bodies { body.withUnsafeBytes { channel.publish(template, body: $0) } }
@@ -35,7 +24,7 @@ struct HoldTests {
         try await withConnectedBroker { broker in
             try await broker.channel.call(QueueDeclare(queue: "old", autoDelete: isAutoDelete))
             try await broker.publish(500, to: "old")
-            let (hold, messages) = try await broker.hold(300)
+            let (hold, messages) = try await broker.hold(old, count: 300)
             #expect(messages.map(\.body) == (0..<300).map { Array("m\($0)".utf8) })
             #expect(hold.hold?.held == 300 && hold.hold?.waiting == 200)
             await hold.close()
@@ -49,7 +38,7 @@ struct HoldTests {
             try await broker.declare("old")
             try await broker.publish(small, to: "old")
             try await broker.publish(bodies: Array(repeating: Array(repeating: 1, count: 4 << 20), count: 20))
-            let (hold, messages) = try await broker.hold(100)
+            let (hold, messages) = try await broker.hold(old, count: 100)
             #expect(messages.count == small + 16 && !messages.contains(where: \.isCut))
             await hold.close()
         }
@@ -60,7 +49,7 @@ struct HoldTests {
         try await withConnectedBroker { broker in
             for queue in ["old", "new"] { try await broker.declare(queue) }
             try await broker.publish(bodies: ["same", "a", "same", "b", "same", "c", "same"].map { Array($0.utf8) })
-            let (hold, messages) = try await broker.hold(6)
+            let (hold, messages) = try await broker.hold(old, count: 6)
             #expect(try await broker.drain("old").map(\.body) == ["same"])
             let move = MoveOrder(from: old, source: .listed([messages[2], messages[5]]), to: .queue("new"))
             let drop = MoveOrder(from: old, source: .listed([messages[0]]), to: .nowhere)
@@ -80,12 +69,11 @@ struct HoldTests {
         try await withConnectedBroker { broker in
             try await broker.declare("old", ["x-max-length": .int32(3)])
             try await broker.publish(3, to: "old")
-            let (hold, messages) = try await broker.hold(3)
+            let (hold, messages) = try await broker.hold(old, count: 3)
             var edit = MoveOrder(
                 from: old, source: .listed([messages[1]]), to: .queue("old"), keeps: true, body: Array("new".utf8))
-            #expect(
-                try await hold.move(edit, at: broker.endpoint) { _ in }.problem
-                    == "old is full: its limit is 3 messages")
+            let problem = try await hold.move(edit, at: broker.endpoint) { _ in }.problem
+            #expect(problem?.hasPrefix("old is full: its limit is 3 messages, and it has 3 unacknowledged") == true)
             edit.keeps = false
             #expect(try await hold.move(edit, at: broker.endpoint) { _ in }.moved == 1)
             await hold.close()

@@ -44,7 +44,8 @@ struct MessageFileTests {
         var properties = Array(writer.bytes)
         if hasBrokenText { properties.replaceSubrange(2..<13, with: [100] + Array(repeating: 0xFF, count: 100)) }
         for body in [[], Array("\u{FEFF}\"€\"\r\n\\".utf8), Array(0...255)] as [[UInt8]] {
-            let message = SavedMessage(queue: old, exchange: "x", routingKey: "k", properties: properties, body: body)
+            let message = SavedMessage(
+                queue: old, exchange: "x", key: hasBrokenText ? [0xFF, 46] : [107], properties: properties, body: body)
             let line = try message.line(JSONEncoder())
             let back = try SavedMessage(line: line, JSONDecoder())
             #expect(back == message && !line.contains(10))
@@ -147,7 +148,8 @@ struct MessageFileTests {
                 try await here.publish(10, to: "old")
                 let destination = MessageMover.Destination(there.mover, at: there.endpoint, vhost: "/")
                 let tally = try await here.mover.move(
-                    MoveOrder(from: old, to: .queue("old")), at: here.endpoint, to: destination
+                    here.mover.plan(MoveOrder(from: old, to: .queue("old")), at: here.endpoint, to: destination),
+                    at: here.endpoint, to: destination
                 ) { _ in }
                 #expect(tally.problem == "old is full: its limit is 7 messages")
                 #expect(try await there.drain("old").map(\.body) == bodies(0..<7))

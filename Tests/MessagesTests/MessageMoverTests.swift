@@ -77,11 +77,13 @@ struct MessageMoverTests {
             let late = LateConfirm(of: 5, on: target)
             let order = MoveOrder(from: Self.old, to: .queue("new"), count: 5)
             let source = QueueSource(order, on: try await connection.openChannel(), isAutoDelete: false, start: (5, 0))
+            let plan = try await MovePlan.read(order, at: broker.endpoint)
             let publishing = MoveRun.Publishing(
-                user: nil, room: TargetRoom(try await MovePlan.read(order, at: broker.endpoint), source: "old"),
-                meter: QueueMeter(vhost: "/", channel: broker.channel, endpoint: broker.endpoint))
+                user: nil, room: TargetRoom(source: "old"),
+                meter: QueueMeter(channel: broker.channel, endpoint: broker.endpoint))
             let run = MoveRun(
-                order, from: source, to: BrokerTarget(target), publishing: publishing, on: connection.eventLoop
+                order, plan, from: source, to: BrokerTarget(target), publishing: publishing,
+                safety: try SafetyCopy(plan), on: connection.eventLoop
             ) {
                 late.report($0)
             }
@@ -119,7 +121,7 @@ struct MessageMoverTests {
             // Numbers that leave 3 when divided by 4 and have a 7 in them.
             #expect(
                 try await broker.drain("new").map(\.body) == ["m7", "m27", "m47", "m67", "m71", "m75", "m79", "m87"])
-            #expect(tally.moved == 8 && tally.unselected == 92)
+            #expect(tally.moved == 8 && tally.staying[.unselected] == 92)
             #expect(try await broker.ready("old") == 92)
         }
     }
@@ -131,7 +133,7 @@ struct MessageMoverTests {
             try await broker.publish(10_500, to: "old")
             let tally = try await broker.move(
                 MoveOrder(from: Self.old, to: .queue("new"), selection: MessageSelection(parsing: "!m10499")))
-            #expect(tally.moved == 10_499 && tally.unselected == 1 && tally.beyondLimit == 0)
+            #expect(tally.moved == 10_499 && tally.staying[.unselected] == 1 && tally.beyondLimit == 0)
         }
     }
 
@@ -152,7 +154,7 @@ struct MessageMoverTests {
             await billing.close()
             try await broker.publish(2, to: "old") { _ in BasicProperties(userID: "guest") }
             let tally = try await broker.move(MoveOrder(from: Self.old, to: .queue("new"), count: 100))
-            #expect(tally.moved == 2 && tally.foreign == 3 && tally.problem == nil)
+            #expect(tally.moved == 2 && tally.staying[.foreignUser] == 3 && tally.problem == nil)
             #expect(try await broker.drain("new").map(\.properties?.userID) == ["guest", "guest"])
             #expect(try await broker.drain("old").map(\.properties?.userID) == ["billing", "billing", "billing"])
         }
@@ -178,10 +180,10 @@ struct MessageMoverTests {
     }
 
     @Test(
-        "dead letters are selected by their last reason, and by their timestamp or else the time of that death",
+        "dead letters are selected by the reason of their failure, and by their timestamp or else their last death",
         arguments: [
-            ("reason=expired", ["m1", "m2"]), ("reason=rejected", ["m0"]), ("age>2h", ["m0", "m2"]),
-            ("age<2h", ["m1"]), ("reason=expired age>2h", ["m2"]),
+            ("reason=expired", ["m2"]), ("reason=rejected", ["m0", "m1"]), ("age>2h", ["m0", "m2"]),
+            ("age<2h", ["m1"]), ("reason=rejected age>2h", ["m0"]),
         ])
     func reasonAndAge(_ conditions: String, _ selected: [String]) async throws {
         try await withConnectedBroker { broker in
@@ -190,7 +192,12 @@ struct MessageMoverTests {
             let now = UInt64(Date().timeIntervalSince1970)
             let yesterday = now - 86_400
             func deaths(_ all: (reason: String, time: UInt64)...) -> FieldTable {
-                ["x-death": .array(all.map { .table(["reason": .string($0.reason), "time": .timestamp($0.time)]) })]
+                [
+                    "x-death": .array(
+                        all.map {
+                            .table(["queue": .string("q"), "reason": .string($0.reason), "time": .timestamp($0.time)])
+                        })
+                ]
             }
             let messages = [
                 BasicProperties(headers: deaths(("rejected", yesterday), ("expired", yesterday))),
@@ -203,17 +210,6 @@ struct MessageMoverTests {
                 MoveOrder(from: Self.old, to: .queue("new"), count: 4, selection: MessageSelection(parsing: conditions))
             )
             #expect(try await broker.drain("new").map(\.body) == selected)
-        }
-    }
-
-    @Test("a dead letter without x-first-death-queue goes back to the queue of the last entry of x-death")
-    func originOfOldBrokers() async throws {
-        try await withConnectedBroker { broker in
-            for queue in ["old", "first", "later"] { try await broker.declare(queue) }
-            let deaths = FieldValue.array([.table(["queue": .string("later")]), .table(["queue": .string("first")])])
-            try await broker.publish(1, to: "old") { _ in BasicProperties(headers: ["x-death": deaths]) }
-            #expect(try await broker.move(MoveOrder(from: Self.old, to: .origin, count: 1)).moved == 1)
-            #expect(try await broker.ready("first") == 1)
         }
     }
 
@@ -263,7 +259,7 @@ struct MessageMoverTests {
             }
             try await broker.publish(10, to: "old")
             let tally = try await broker.move(MoveOrder(from: Self.old, to: .exchange("broker"), count: 100))
-            #expect(tally.moved == 20 && tally.unroutable == 3 && tally.unsure == 0)
+            #expect(tally.moved == 20 && tally.staying[.unroutable] == 3 && tally.unsure == 0)
             #expect(tally.problem == nil)
             #expect(try await broker.ready("new") == 20)
             #expect(try await broker.drain("old").map(\.body) == ["x", "x", "x"])
@@ -289,7 +285,7 @@ struct MessageMoverTests {
                 try await broker.declare(name)
             }
             let tally = try await broker.move(MoveOrder(from: Self.old, to: .origin, count: 100))
-            #expect(tally.moved == 8 && tally.unroutable == 1)
+            #expect(tally.moved == 8 && tally.staying[.noOrigin] == 1 && tally.destinations == ["a": 4, "b": 4])
             #expect(try await broker.ready("a") == 4)
             #expect(try await broker.ready("b") == 4)
             #expect(try await broker.ready("old") == 1)

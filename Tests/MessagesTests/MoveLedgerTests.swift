@@ -41,7 +41,7 @@ struct MoveLedgerTests {
         #expect(
             book.answer(2, multiple: true, isConfirm: true)
                 == [Ack(tag: 1, multiple: true), Ack(tag: 3, multiple: false)])
-        #expect(book.ledger.holdsAny && book.tally.unselected == 1 && book.tally.seen == 3)
+        #expect(book.ledger.holdsAny && book.tally.staying[.unselected] == 1 && book.tally.seen == 3)
     }
 
     @Test("a message that came back stays, although the broker confirms it")
@@ -52,7 +52,9 @@ struct MoveLedgerTests {
         #expect(
             book.answer(3, multiple: true, isConfirm: true)
                 == [Ack(tag: 1, multiple: true), Ack(tag: 3, multiple: false)])
-        #expect(book.tally.moved == 2 && book.tally.unroutable == 1 && book.ledger.holdsAny && book.ledger.taken == 2)
+        #expect(
+            book.tally.moved == 2 && book.tally.staying[.unroutable] == 1 && book.ledger.holdsAny
+                && book.ledger.taken == 2)
     }
 
     @Test("when it is not known which one came back, all that wait stay and are counted as perhaps twice there")
@@ -61,6 +63,7 @@ struct MoveLedgerTests {
         for tag in 1...3 { book.ledger.publish(UInt64(tag), fingerprint: tag) }
         _ = book.answer(1, multiple: false, isConfirm: true)
         #expect(!book.comeBack(9))
+        book.ledger.doubtUnanswered()
         #expect(book.answer(3, multiple: true, isConfirm: true).isEmpty)
         #expect(book.tally.moved == 1 && book.tally.unsure == 2)
     }

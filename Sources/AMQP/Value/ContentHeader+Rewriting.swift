@@ -9,12 +9,13 @@ public enum HeaderChange: Hashable, Sendable {
 }
 
 extension ContentHeader {
-    /// Copies the property flags and properties of a header frame's payload, with some headers changed. Everything else
+    /// Copies the property flags and properties of a header frame's payload, with some headers changed and others
+    /// added at the end. Everything else
     /// is copied octet for octet, so values that this library cannot read are kept. A header table that becomes empty
     /// is left out.
     /// - Throws: If the payload is not a content header.
     public static func rewriteProperties(
-        of payload: UnsafeRawBufferPointer, into writer: inout WireWriter,
+        of payload: UnsafeRawBufferPointer, into writer: inout WireWriter, adding added: FieldTable = FieldTable(),
         _ change: (_ name: UnsafeRawBufferPointer) -> HeaderChange
     ) throws(WireError) {
         let scan = try ContentHeaderScan(payload: payload)
@@ -22,18 +23,20 @@ extension ContentHeader {
         // Class, weight and size of the body.
         _ = try reader.readBytes(12)
         var flags = PropertyFlags(rawValue: try reader.readUInt16())
-        guard let headers = scan.headers, !headers.isEmpty else {
+        guard scan.headers?.isEmpty == false || !added.isEmpty else {
             writer.write(flags.rawValue)
             return writer.write(reader.readRest())
         }
         let start = writer.count
+        flags.insert(.headers)
         writer.write(flags.rawValue)
         if flags.contains(.contentType) { writer.writeShortBytes(try reader.readShortBytes()) }
         if flags.contains(.contentEncoding) { writer.writeShortBytes(try reader.readShortBytes()) }
-        _ = try reader.readLongBytes()
+        if scan.headers != nil { _ = try reader.readLongBytes() }
         let length = writer.count
         writer.write(UInt32(0))
-        try rewrite(headers, into: &writer, change)
+        if let headers = scan.headers { try rewrite(headers, into: &writer, change) }
+        added.encodePairs(into: &writer)
         if writer.count == length + 4 {
             flags.remove(.headers)
             writer.truncate(to: length)

@@ -1,6 +1,7 @@
 import Config
 import Foundation
 import ManagementModel
+import MessagesModel
 import Monitor
 import Terminal
 
@@ -11,7 +12,7 @@ import Terminal
 final class ConsoleLoop {
     /// How long to wait for running changes when quitting.
     private static let changeWait: Duration = .seconds(2)
-    /// How long to wait for a move or a drill. If messages that a move has sent are not confirmed, they remain in both
+    /// How long to wait for a move, a drill or held messages. If messages that a move has sent are not confirmed, they remain in both
     /// places. A drill must delete its queues.
     private static let jobWait: Duration = .seconds(10)
     /// How long a frame waits for the monitor to sort the queues or to turn a page.
@@ -23,6 +24,8 @@ final class ConsoleLoop {
     private var shown: OpenBroker
     /// The brokers that were on the screen before.
     private var hidden: [OpenBroker] = []
+    /// What was found out about messages at risk after the user had quit; nil before that.
+    private(set) var unseenResults: [String]?
 
     init(_ broker: ConsoleBroker, directory: BrokerDirectory, screen: Screen, waker: Waker, options: ConsoleOptions) {
         self.screen = screen
@@ -62,6 +65,11 @@ final class ConsoleLoop {
         for broker in [shown] + hidden {
             for event in broker.session.mailbox.drain() {
                 broker.update(event)
+                if case .performed(let mutation, .success(let result)) = event {
+                    unseenResults? += result.atRisk.map {
+                        "\(mutation.words.verb) \(mutation.words.title): \($0.clause)"
+                    }
+                }
                 if broker !== shown { shown.state.tell(event, on: broker.state.contextName) }
                 followSwitch()
             }
@@ -85,9 +93,12 @@ final class ConsoleLoop {
     /// Waits a short time for running changes, so that their results are logged, and for the end of a tail.
     private func finish() {
         let all = [shown] + hidden
+        unseenResults = []
         shown.state.opening = nil
         for broker in all { broker.session.stop(&broker.state) }
-        let hasJob = all.contains { $0.state.activities.contains { !$0.stopsOnSwitch } }
+        let hasJob = all.contains {
+            $0.state.feed?.isQueue == true || $0.state.activities.contains { !$0.stopsOnSwitch }
+        }
         let deadline = ContinuousClock.now + (hasJob ? Self.jobWait : Self.changeWait)
         while all.contains(where: { $0.session.pendingChanges > 0 || $0.session.workers.isBusy }), .now < deadline {
             draw()

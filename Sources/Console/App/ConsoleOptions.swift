@@ -16,6 +16,8 @@ public struct ConsoleOptions: Sendable {
     public var outputLog: String?
     /// Takes what the console sees of the broker that it starts on.
     public var recording: RecordingWriter?
+    /// Gets what the user must know and could not be shown any more, once the terminal is restored.
+    public var tellAfterwards: @Sendable (String) -> Void = { _ in }
 
     /// Options. The action log has no default, because it is in the user's home directory.
     public init(actionLog: ActionLog, panel: PanelID = .overview, outputLog: String? = nil) {

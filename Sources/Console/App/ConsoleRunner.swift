@@ -43,9 +43,12 @@ public struct ConsoleRunner {
     public func run() throws(ScreenError) -> End {
         let waker = try Waker()
         let screen = try Screen(options: Screen.Options(logPath: options.outputLog, hasMouse: true), waker: waker)
+        var lastWords: [String] = []
+        defer { lastWords.forEach(options.tellAfterwards) }
         defer { screen.close() }
         defer { UserCommand.killDetached() }
         let loop = ConsoleLoop(broker, directory: directory, screen: screen, waker: waker, options: options)
+        defer { lastWords = loop.unseenResults ?? [] }
         return loop.run(after: interruptedMoves())
     }
 }

@@ -33,6 +33,10 @@ public struct ConsoleSettings: Sendable {
     public var utcOffset: Duration = .zero
     /// The log beside which copies of queues are kept; nil to offer none.
     var actionLog: ActionLog?
+    /// Whether messages may be written to copies; the context can forbid that.
+    public var allowsCopies = true
+    /// What tells this broker's copies from those of others, if its context or its address does not.
+    public var copiesOwner: String?
     /// What each key does.
     public var keys = KeyMap.standard
     /// Errors in the user's key file: the first one is shown when the console opens.

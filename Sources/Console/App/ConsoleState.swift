@@ -34,7 +34,10 @@ public struct ConsoleState: Sendable {
     private var lists: [PanelID: ObjectList] = [:]
     /// The own state of each panel that has one.
     private var panels: [PanelID: any Panel] = [:]
-    var dialog: (any Dialog)?
+    var dialog: (any Dialog)? { didSet { if dialog == nil { dialogPage = 0 } } }
+    /// Which part of a long question is shown.
+    var dialogPage = 0
+    @Indirect var formPreview: FormPreview?
     /// When the user last pressed a key, clicked, or came back from the editor.
     var inputAt: Duration = .zero
     /// The bodies that were published last, the newest first.

@@ -26,6 +26,7 @@ extension Tour.Step {
         }
         if state.past.shownTime != nil || state.monitor.isPaused { return press(.pause) }
         if state.status?.outcome == .pending || state[QueuesPanel.self].move != nil { return "wait" }
+        if state.feed?.isActive == true, state.feed?.sendBack != nil { return "wait" }
         if self == .restart, state.monitor.deadNode == nil { return "watch it catch up" }
         if state.tour?.awaitsEffect(of: action, at: state.now) == true { return "wait" }
         // Neither a move nor a purge gets the messages that the browser holds.
@@ -122,7 +123,7 @@ extension Tour.Step {
 
     private static func move(inMoveForm form: Form) -> String {
         if case .change(let mutation)? = try? form.make(form.fields),
-            (mutation.request as? MoveOrder)?.target == .origin
+            (mutation.request as? MoveOrder ?? (mutation.request as? Mutation.Reading)?.order)?.target == .origin
         {
             return form.focus == form.cancel ? "press tab" : "press enter"
         }

@@ -22,15 +22,14 @@ extension ConsoleState {
             "\(question.button.lowercased()): wait, \(run.verb) is still at \(run.done) of \(run.total)\(stop)")
     }
 
-    /// Reads the side effects of the changes that the open question is about.
-    mutating func readSideEffects(of cause: SideEffects.Cause) -> [Effect] {
-        guard var question = dialog as? BulkDialog, var all = question.mutations.first else { return [] }
+    /// Reads what the open question needs to know, once for each state of its switch.
+    mutating func settleBulkDialog() -> [Effect] {
+        guard var question = dialog as? BulkDialog, question.ticket == nil, let read = question.variant.read,
+            var all = question.mutations.first
+        else { return [] }
         let ticket = nextTicket()
-        question.ticket = ticket
+        (question.ticket, all.readBlastRadius) = (ticket, read)
         dialog = question
-        all.readBlastRadius = { endpoint throws(EndpointError) in
-            BlastRadius(effects: try await .read(cause, at: endpoint)) { _ in [] }
-        }
         return [.reread(ticket, all)]
     }
 
@@ -40,10 +39,9 @@ extension ConsoleState {
             if let refusal = undo.refusal ?? undo.steps.compactMap({ $0.refusal(state) }).first {
                 state.status = .note("undo: \(refusal)")
             } else {
-                state.ask(
-                    BulkDialog(undo.question, button: undo.button, mutations: undo.steps, undo: undo, at: state.now) {
-                        _ in undo.sentences
-                    })
+                var steps = BulkDialog.Variant(mutations: undo.steps) { _ in undo.sentences }
+                if undo.steps.last?.job != nil { steps.read = undo.readWarnings }
+                state.ask(BulkDialog(undo.question, button: undo.button, steps, undo: undo, at: state.now))
             }
             return []
         }
@@ -54,6 +52,10 @@ extension ConsoleState {
         let verb = bulk.button.lowercased()
         if let refusal = gate.refusal(at: now) ?? lastAction.flatMap(majorityRefusal) {
             status = .note("\(bulk.button): \(refusal)")
+            return []
+        }
+        if let refusal = bulk.mutations.lazy.compactMap({ [self] in $0.refusal(self) }).first {
+            status = .note(refusal)
             return []
         }
         guard !bulk.isOutdated(at: now) else {
@@ -110,16 +112,23 @@ extension BulkDialog: Dialog {
 
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
         let width = canvas.dialogWidth
-        var lines = sentences(at: state.now).flatMap { DialogLine.wrap($0, .text, width) }
+        var lines = phrases(at: state.now).flatMap { DialogLine.wrap($0.text, $0.role, width) }
+        let objectLines = objects.flatMap { DialogLine.wrap($0, .dim, width) }
+        lines += objectLines
         if let typingReason {
+            // Above the objects, where a long list cannot push it off the screen.
             let text = "\(typingReason): type \(mutations.count), the number of queues, to confirm."
-            lines += [.empty] + DialogLine.wrap(text, .warning, width, limit: 3)
-            lines.append(.field("number", field, isFocused: focus == .field))
+            lines.insert(
+                contentsOf: DialogLine.wrap(text, .warning, width, limit: 3), at: lines.count - objectLines.count)
+            lines += [.empty, .field("number", field, isFocused: focus == .field)]
+        }
+        if alternative != nil {
+            lines += [.empty, .choice(DialogLine.check(keepsCopies), QueueCopy.label, isFocused: focus == .option)]
         }
         let buttons = DialogLine.buttons([
             ("Cancel", isFocused: focus == .cancel, isEnabled: true),
             (button, isFocused: focus == .confirm, isEnabled: canConfirm),
         ])
-        canvas.putDialog(title, lines + [.empty, buttons], badge: state.contextBadge)
+        canvas.putDialog(title, lines + [.empty, buttons], badge: state.contextBadge, page: state.dialogPage)
     }
 }

@@ -18,7 +18,7 @@ extension ConsoleState {
 
     /// Sends the change of a filled form, after a question if it has side effects.
     fileprivate mutating func submit(_ mutation: Mutation, of form: Form) -> [Effect] {
-        let effects = mutation.asksOnSideEffects ? confirm(mutation) : send(mutation)
+        let effects = mutation.asksOnSideEffects && !hasPreviewed(mutation) ? confirm(mutation) : send(mutation)
         // Without effects the console itself has refused, for example because its lock has closed.
         sentForm = SentForm(form: form.refused(effects.isEmpty ? status?.text : nil, at: now), mutation: mutation)
         return effects
@@ -66,8 +66,10 @@ extension Form: Dialog {
 
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
         // A form grows with the screen, so that long arguments can be read.
-        let lines = lines(state.monitor, width: min(96, max(canvas.dialogWidth, canvas.size.columns * 3 / 5)))
+        let width = min(96, max(canvas.dialogWidth, canvas.size.columns * 3 / 5))
+        let lines = state.previewLines(of: self, width: width) + lines(state.monitor, width: width)
         canvas.putDialog(
-            title, (usesAMQP ? state.amqpAddressLines : []) + lines, badge: changesBroker ? state.contextBadge : nil)
+            title, (usesAMQP ? state.amqpAddressLines : []) + lines, badge: changesBroker ? state.contextBadge : nil,
+            page: state.dialogPage)
     }
 }

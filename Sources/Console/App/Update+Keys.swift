@@ -15,6 +15,10 @@ extension ConsoleState {
             return perform(action)
         }
         guard let dialog else { return action.map { perform($0) } ?? [] }
+        if key == .pageDown || key == .pageUp, dialog is ConfirmDialog || dialog is BulkDialog || dialog is Form {
+            dialogPage += key == .pageDown ? 1 : -1
+            return []
+        }
         // A key file may put the action that asks on `y`, and a key that is held down repeats.
         if key == "y", dialog.takesYes, let action, (action.standIn(self) ?? action) == lastAction { return [] }
         return action == .redraw ? perform(.redraw) : dialog.handle(key, &self)

@@ -53,7 +53,7 @@ extension ConsoleState {
 
     /// When the screen changes without an event: the runner sends a tick no later than then.
     var nextTick: Duration {
-        let rested = selectedAt + Self.restTime
+        let rested = (dialog is Form ? inputAt : selectedAt) + Self.restTime
         if rested > now { return min(now + Self.ageStep, rested) }
         guard isCalm, let sampledAt = freshness.sampledAt else { return now + Self.ageStep }
         let old = max(now + Self.ageStep, sampledAt + Header.oldAge)
@@ -115,7 +115,7 @@ extension ConsoleState {
         var effects = follower.follow(state).map(Effect.monitor)
         for panel in PanelID.all { effects += panel.type.afterEvent(&self) }
         effects += watchProblems()
-        effects += checkUnknownResults()
+        effects += checkUnknownResults() + settlePreview() + settleBulkDialog()
         if var confirmation = dialog as? ConfirmDialog {
             let ticket = nextTicket()
             if confirmation.wantsReading(at: now, as: ticket) {
@@ -129,19 +129,19 @@ extension ConsoleState {
     // MARK: Answers
 
     private mutating func reread(_ ticket: Ticket, _ result: Result<BlastRadius, EndpointError>) -> [Effect] {
+        let result = result.map { radius in
+            var radius = radius
+            (radius.readAt, radius.statisticsInterval) = (now, monitor.capabilities?.statisticsInterval ?? .zero)
+            return radius
+        }
+        if formPreview?.ticket == ticket { formPreview?.lookup = .init(result) }
         if var bulk = dialog as? BulkDialog, bulk.ticket == ticket {
-            (bulk.ticket, bulk.effects) = (nil, result.map(\.effects))
+            bulk.lookup = .init(result)
             dialog = bulk
         }
         guard var confirmation = dialog as? ConfirmDialog, confirmation.ticket == ticket else { return [] }
         if confirmation.isNeedless(after: result) { return send(confirmation.mutation) }
-        let interval = monitor.capabilities?.statisticsInterval ?? .zero
-        confirmation.read(
-            result.map { radius in
-                var radius = radius
-                (radius.readAt, radius.statisticsInterval) = (now, interval)
-                return radius
-            })
+        confirmation.read(result)
         dialog = confirmation
         return []
     }

@@ -40,6 +40,8 @@ public struct ActionRecord: Codable, Hashable, Sendable {
     public var count: Int?
     /// Why it did not happen.
     public var error: String?
+    /// The messages that the broker may have dropped because of it, and where their copy is.
+    public var atRisk: [String]?
 
     /// The record of a change about to be sent.
     init(_ mutation: Mutation, endpoint: String, time: Date) {
@@ -86,8 +88,9 @@ public struct ActionRecord: Codable, Hashable, Sendable {
         switch result {
         case .success(let result):
             outcome = .accepted
+            if !result.atRisk.isEmpty { atRisk = result.atRisk.map(\.clause) }
             switch result {
-            case .removed(let count), .returned(let count): self.count = count
+            case .removed(let count), .returned(let count, _): self.count = count
             case .moved(let tally, _):
                 count = tally.moved
                 error = tally.problem

@@ -15,6 +15,8 @@ struct BlastRadius: Sendable {
     var undo: Undo?
     /// What the change does to other objects and their messages.
     var effects = SideEffects()
+    /// What may be lost, delayed or duplicated, in whole sentences.
+    var warnings: [String] = []
     /// When it was read, in the monitor's time.
     var readAt: Duration = .zero
     /// How much older the broker's own statistics may be.
@@ -23,13 +25,18 @@ struct BlastRadius: Sendable {
     let describe: @Sendable (_ age: String) -> [String]
 
     /// What the change will do, with the age of the figures at a time.
-    func sentences(at now: Duration) -> [String] {
+    func phrases(at now: Duration) -> [Phrase] {
         let age = "\(Figures.age(max(.zero, now - readAt))) old"
         let lag = statisticsInterval > .zero ? ", statistics update every \(Figures.age(statisticsInterval))" : ""
-        let own = describe(age + lag)
+        let own = describe(age + lag).map { (text: $0, role: ThemeRole.text) }
         // A low screen cuts the last sentences, and the side effects are what the user does not expect.
-        return own.prefix(1) + effects.sentences + own.dropFirst()
+        return own.prefix(1) + unexpected + own.dropFirst()
     }
+
+    func sentences(at now: Duration) -> [String] { phrases(at: now).map(\.text) }
+
+    /// The warnings and the side effects.
+    var unexpected: [Phrase] { warnings.map { ($0, .warning) } + effects.sentences.map { ($0, .text) } }
 
     /// Whether the change and its side effects destroy many messages; nil if the broker does not provide the number.
     var losesManyMessages: Bool? {

@@ -4,58 +4,69 @@ import Terminal
 
 /// The confirmation of several changes at once: what they hit together, with the numbers from the list.
 struct BulkDialog: Sendable {
-    enum Focus: Hashable, Sendable { case cancel, field, confirm }
+    enum Focus: Hashable, Sendable { case cancel, field, confirm, option }
+
+    /// The changes with their words.
+    struct Variant: Sendable {
+        let mutations: [Mutation]
+        /// Why the number of queues must be typed; nil if a key is enough.
+        var typingReason: String?
+        /// Reads the side effects and warnings of all changes together; nil if they have none.
+        var read: (@Sendable (any Inspecting) async throws(EndpointError) -> BlastRadius)?
+        /// What the changes do, for the age of the figures as text.
+        let words: @Sendable (_ age: String) -> [String]
+    }
 
     let title: String
-    /// What the changes do, for the age of the figures as text.
-    private let words: @Sendable (_ age: String) -> [String]
+    let button: String
+    private(set) var variant: Variant
+    /// What the switch "keep a copy" changes to; nil if there is no such switch.
+    private(set) var alternative: Variant?
+    private(set) var keepsCopies = false
+    /// One line for each object. They come last, because there may be many.
+    var objects: [String] = []
     /// When the figures in the words were listed; nil if there are none.
     private let listedAt: Duration?
-    let button: String
-    let mutations: [Mutation]
     /// The undo that these changes carry out; nil if they are no undo.
     let undo: Undo?
-    /// Why the number of queues must be typed; nil if a key is enough.
-    let typingReason: String?
     let openedAt: Duration
-    /// The request that reads the side effects; nil once they are known, or if the changes have none.
+    /// The request for ``Variant/read``; nil until it is sent.
     var ticket: Ticket?
-    /// The side effects of all changes together.
-    var effects = Result<SideEffects, EndpointError>.success(SideEffects())
+    var lookup: ConfirmDialog.Lookup
     private(set) var focus = Focus.cancel
     private(set) var field = TextField()
 
     init(
-        _ title: String, button: String, mutations: [Mutation], undo: Undo? = nil, typingReason: String? = nil,
-        listedAt: Duration? = nil,
-        at now: Duration, words: @escaping @Sendable (_ age: String) -> [String]
+        _ title: String, button: String, _ variant: Variant, keepingCopies alternative: Variant? = nil,
+        undo: Undo? = nil,
+        listedAt: Duration? = nil, at now: Duration
     ) {
-        self.title = title
-        self.words = words
-        self.listedAt = listedAt
-        self.button = button
-        self.mutations = mutations
-        self.undo = undo
-        self.typingReason = typingReason
-        openedAt = now
+        (self.title, self.button, self.variant, self.alternative) = (title, button, variant, alternative)
+        (self.undo, self.listedAt, openedAt) = (undo, listedAt, now)
+        lookup = variant.firstLookup
     }
 
+    var mutations: [Mutation] { variant.mutations }
+    var typingReason: String? { variant.typingReason }
     var takesYes: Bool { typingReason == nil }
 
     var canConfirm: Bool {
-        guard ticket == nil, case .success = effects else { return false }
+        guard case .known = lookup else { return false }
         return typingReason == nil || field.text == "\(mutations.count)"
     }
 
     /// What the changes do, in whole sentences.
-    func sentences(at now: Duration) -> [String] {
-        let own = words(Figures.age(age(at: now)))
-        switch effects {
-        case .success where ticket != nil: return own + ["Reading what goes with them …"]
-        case .success(let effects): return own + effects.sentences
-        case .failure(let error): return own + ["What goes with them is not known: \(error.message)"]
-        }
+    func phrases(at now: Duration) -> [Phrase] {
+        let read: [Phrase] =
+            switch lookup {
+            case .pending: [("Reading what goes with them …", .text)]
+            case .known(let radius): radius.unexpected + radius.describe("").map { ($0, .text) }
+            case .failed(let error): [("What goes with them is not known: \(error.message)", .text)]
+            }
+        return variant.words(Figures.age(age(at: now))).map { ($0, .text) } + read
     }
+
+    func sentences(at now: Duration) -> [String] { phrases(at: now).map(\.text) }
 
     /// The age of the figures; nil if there are none.
     private func age(at now: Duration) -> Duration? { listedAt.map { max(.zero, now - $0) } }
@@ -63,7 +74,10 @@ struct BulkDialog: Sendable {
     /// Whether the figures are too old to decide by.
     func isOutdated(at now: Duration) -> Bool { age(at: now).map { $0 > BlastRadius.maxAge } ?? false }
 
-    private var stops: [Focus] { typingReason == nil ? [.cancel, .confirm] : [.cancel, .field, .confirm] }
+    private var stops: [Focus] {
+        (typingReason == nil ? [.cancel, .confirm] : [.cancel, .field, .confirm])
+            + (alternative == nil ? [] : [.option])
+    }
 
     /// Handles a key.
     mutating func press(_ key: Key, at now: Duration) -> ConfirmDialog.Outcome {
@@ -73,6 +87,10 @@ struct BulkDialog: Sendable {
         case (.enter, .cancel): return .cancelled
         case (.tab, _), (.down, _), (.right, .cancel): move(1)
         case (.backTab, _), (.up, _), (.left, .confirm): move(-1)
+        case (" ", .option), (.enter, .option):
+            guard let other = alternative else { break }
+            (variant, alternative, keepsCopies) = (other, variant, !keepsCopies)
+            (ticket, lookup, field) = (nil, other.firstLookup, TextField())
         case (.enter, _): return canConfirm ? .confirmed : .stays
         case ("y", _) where takesYes: return now - openedAt >= .confirmDelay && canConfirm ? .confirmed : .stays
         case ("n", _) where takesYes: return .cancelled
@@ -86,6 +104,10 @@ struct BulkDialog: Sendable {
         let place = stops.firstIndex(of: focus) ?? 0
         focus = stops[(place + step + stops.count) % stops.count]
     }
+}
+
+extension BulkDialog.Variant {
+    fileprivate var firstLookup: ConfirmDialog.Lookup { read == nil ? .known(BlastRadius { _ in [] }) : .pending }
 }
 
 /// Several changes that are sent one after the other.
@@ -102,8 +124,8 @@ struct BulkRun: Sendable {
     var removed = 0
     var failed = 0
     var firstError: String?
-    /// What became of the messages of a restore.
-    private var restored = ""
+    /// What became of the messages that were saved or restored.
+    private var moved: (tally: MoveTally, order: MoveOrder)?
     /// The number of changes that are not sent because the run was stopped.
     private var dropped = 0
     /// Why it was stopped; nil if the user did it.
@@ -123,9 +145,12 @@ struct BulkRun: Sendable {
         done += 1
         switch result {
         case .success(.removed(let count)): removed = removed.addingReportingOverflow(count).partialValue
-        case .success(.moved(let tally, let order)) where tally.isComplete: restored = ", " + tally.words(order)
+        case .success(.moved(let tally, let order)) where tally.isComplete:
+            moved = (moved?.tally.followed(by: tally) ?? tally, order)
         case .success(.moved(let tally, let order)):
-            (failed, firstError) = (failed + 1, tally.words(order))
+            (failed, firstError) = (
+                failed + 1, firstError ?? (undo == nil ? "\(order.from.name): " : "") + tally.words(order)
+            )
             // The undo is offered again, and goes on where it has stopped.
             isRestored = tally.nextLine == nil
         case .success: break
@@ -154,7 +179,9 @@ struct BulkRun: Sendable {
 
     /// The progress, or at the end the result.
     var status: StatusMessage {
-        let gone = removed > 0 ? ", \(Figures.exact(removed)) messages deleted" : restored
+        let gone =
+            removed > 0
+            ? ", \(Figures.exact(removed)) messages deleted" : moved.map { ", " + $0.tally.words($0.order) } ?? ""
         if dropped > 0 {
             let errors = failed > 0 ? "\(failed) failed: \(firstError ?? "")" : nil
             let reasons = [stopReason, errors].compactMap { $0 }

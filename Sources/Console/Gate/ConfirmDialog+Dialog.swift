@@ -35,7 +35,8 @@ extension ConfirmDialog: Dialog {
         switch lookup {
         case .pending: lines.append(.text("Reading the \(words.noun) again …", .text))
         case .failed(let error): lines += DialogLine.wrap(error.message, .critical, width, limit: 4)
-        case .known(let radius): lines += radius.sentences(at: state.now).flatMap { DialogLine.wrap($0, .text, width) }
+        case .known(let radius):
+            lines += radius.phrases(at: state.now).flatMap { DialogLine.wrap($0.text, $0.role, width) }
         }
         if stops.contains(.name) {
             let reason = typingReason == .manyMessages ? "Many messages" : "No message count yet"
@@ -54,7 +55,7 @@ extension ConfirmDialog: Dialog {
             buttons.append((label, isFocused: focus == .confirm, isEnabled: canConfirm))
         }
         let title = "\(words.verb.capitalizedFirst) \(words.noun)?"
-        canvas.putDialog(title, lines + [.empty, .buttons(buttons)], badge: state.contextBadge)
+        canvas.putDialog(title, lines + [.empty, .buttons(buttons)], badge: state.contextBadge, page: state.dialogPage)
     }
 }
 

@@ -23,6 +23,13 @@ struct ConfirmDialog: Sendable {
         case known(BlastRadius)
         /// It could not be read: nothing can be confirmed.
         case failed(EndpointError)
+
+        init(_ result: Result<BlastRadius, EndpointError>) {
+            switch result {
+            case .success(let radius): self = .known(radius)
+            case .failure(let error): self = .failed(error)
+            }
+        }
     }
 
     /// The change to confirm.
@@ -94,7 +101,7 @@ struct ConfirmDialog: Sendable {
         guard mutation.asksOnSideEffects, case .pending = lookup, case .success(let radius) = result else {
             return false
         }
-        return radius.effects.isEmpty && !radius.needsTypedName
+        return radius.effects.isEmpty && radius.warnings.isEmpty && !radius.needsTypedName
     }
 
     /// The object was read.

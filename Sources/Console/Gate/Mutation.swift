@@ -20,8 +20,10 @@ struct Mutation: Sendable {
     var readBlastRadius: @Sendable (any Inspecting) async throws(EndpointError) -> BlastRadius = { _ in
         BlastRadius { _ in [] }
     }
-    /// Whether its form leads to a confirmation if ``readBlastRadius`` finds side effects, or asks for the name.
+    /// Whether its form leads to a confirmation if ``readBlastRadius`` finds side effects or warnings, or asks for the name.
     var asksOnSideEffects = false
+    /// Whether its form shows the result of ``readBlastRadius`` itself, which then replaces that confirmation.
+    var hasPreview = false
     /// Switches in the confirmation.
     var options: [Option] = []
     /// What the monitor must poll while the user confirms.

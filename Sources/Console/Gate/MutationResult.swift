@@ -11,7 +11,15 @@ enum MutationResult: Hashable, Sendable {
     /// Definitions were compared, perhaps after an import.
     case compared(DefinitionsComparison)
     /// This number of messages was read, and is back in its queue.
-    case returned(Int)
+    case returned(Int, atRisk: MessagesAtRisk? = nil)
     /// Messages were moved or copied.
     case moved(MoveTally, by: MoveOrder)
+
+    var atRisk: [MessagesAtRisk] {
+        switch self {
+        case .returned(_, let atRisk): atRisk.map { [$0] } ?? []
+        case .moved(let tally, _): tally.atRisk
+        case .accepted, .removed, .published, .compared: []
+        }
+    }
 }

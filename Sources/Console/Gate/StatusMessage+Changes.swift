@@ -18,8 +18,9 @@ extension StatusMessage {
         switch result {
         case .success(.removed(let removed)):
             return StatusMessage(outcome: .accepted, text: "\(what): \(Figures.messages(removed)) deleted")
-        case .success(.returned(let count)):
-            return StatusMessage(outcome: .accepted, text: "\(what): \(Figures.messages(count)) put back")
+        case .success(.returned(let count, let atRisk)):
+            let text = "\(what): \(Figures.messages(count)) put back" + (atRisk.map { "; " + $0.clause } ?? "")
+            return StatusMessage(outcome: atRisk == nil ? .accepted : .warning, text: text)
         case .success(.compared(let comparison)):
             return StatusMessage(outcome: .accepted, text: "\(what): \(comparison.summary)")
         case .success(.published(routed: true)):

@@ -146,8 +146,10 @@ extension Canvas {
     /// The width to which a dialog wraps its sentences.
     package var dialogWidth: Int { min(64, size.columns - 6) }
 
-    /// Draws a dialog in the middle, as large as its lines need.
-    package mutating func putDialog(_ title: String, _ lines: [DialogLine], badge: DialogBadge? = nil) {
+    /// Draws a dialog in the middle, as large as its lines need. If its text does not fit, `page` chooses the part that
+    /// is shown, round the ends; nil if the dialog has no keys for that.
+    package mutating func putDialog(_ title: String, _ lines: [DialogLine], badge: DialogBadge? = nil, page: Int? = nil)
+    {
         let inner = min(max(lines.map(\.width).max() ?? 0, TextWidth.of(title) + 4, 32), size.columns - 6)
         let lines = lines.flatMap { $0.wrapped(width: inner) }
         let height = min(lines.count + 2, size.rows - 2)
@@ -155,10 +157,19 @@ extension Canvas {
             column: (size.columns - inner - 4) / 2, row: max(1, (size.rows - height) / 2), columns: inner + 4,
             rows: height)
         putBox(title, in: area, badge: badge)
-        let shown = DialogLine.fit(lines, rows: height - 2)
-        let hidden = lines.count(where: \.isText) - shown.count(where: \.isText)
-        if hidden > 0 {
-            let text = " \(hidden) more \(hidden == 1 ? "line" : "lines") "
+        var shown = DialogLine.fit(lines, rows: height - 2)
+        let (texts, places) = (lines.filter(\.isText), shown.indices.filter { shown[$0].isText })
+        if texts.count > places.count {
+            let hidden = texts.count - places.count
+            var text = " \(hidden) more \(hidden == 1 ? "line" : "lines") "
+            if let page, !places.isEmpty {
+                let pages = (texts.count + places.count - 1) / places.count
+                let number = (page % pages + pages) % pages
+                text = number == 0 ? " \(hidden) more: pgdn " : " page \(number + 1) of \(pages) "
+                for (place, line) in zip(places, (number * places.count)...) where number > 0 {
+                    shown[place] = line < texts.count ? texts[line] : .empty
+                }
+            }
             put(text, .warning, column: area.column + 2, row: area.endRow - 1, on: .dialog)
         }
         for (place, line) in shown.enumerated() {

@@ -25,7 +25,9 @@ package struct FormOf<Sequel, Source, Poll: Hashable & Sendable>: Sendable {
     package private(set) var usesAMQP = false
     /// Whether the form is about the broker on the screen, and not about another one.
     package var changesBroker = true
-    private var openedAt: Duration
+    /// What the change is about, as a sentence above the fields.
+    package private(set) var summary: String?
+    package private(set) var openedAt: Duration
     /// The focused field. After the last field follow the Cancel button and then the button that sends.
     package private(set) var focus = 0
     /// Whether the user has tried to send it: from then on, errors are shown.
@@ -48,6 +50,13 @@ package struct FormOf<Sequel, Source, Poll: Hashable & Sendable>: Sendable {
     package var overAMQP: Self {
         var form = self
         form.usesAMQP = true
+        return form
+    }
+
+    /// The same form with a ``summary``.
+    package func about(_ summary: String) -> Self {
+        var form = self
+        form.summary = summary
         return form
     }
 

@@ -115,6 +115,9 @@ extension EndpointError: CustomStringConvertible {
         return String(text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : Character($0) })
     }
 
+    /// The sentence without "… did not begin", for a caller that names the operation itself.
+    public var reason: String { if case .notBegun(_, let reason) = self { reason } else { message } }
+
     /// The same sentence as ``message``.
     public var description: String { message }
 }

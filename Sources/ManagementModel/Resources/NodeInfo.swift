@@ -41,6 +41,8 @@ public struct NodeInfo: Hashable, Sendable, Codable {
     public var partitions: [String]
     /// True while the node is put into maintenance mode.
     public var beingDrained: Bool?
+    /// The RabbitMQ release that it runs, such as "4.2.5"; nil for a node that is down, and for other brokers.
+    public var version: String?
 
     /// A node of which only the name is known.
     public init(name: String) {
@@ -63,7 +65,10 @@ public struct NodeInfo: Hashable, Sendable, Codable {
         case processID = "os_pid"
         case runQueue = "run_queue"
         case beingDrained = "being_drained"
+        case version = "rabbitmq_version"
     }
+
+    private struct Application: Decodable { let name, version: String }
 
     /// - Throws: Unless the JSON is an object with the name.
     public init(from decoder: any Decoder) throws {
@@ -89,5 +94,11 @@ public struct NodeInfo: Hashable, Sendable, Codable {
         uptime = container.count(.uptime)
         partitions = container.lenient(.partitions) ?? []
         beingDrained = container.lenient(.beingDrained)
+        version = container.text(.version)
+        // RabbitMQ 3 has its release only in the list of Erlang applications.
+        guard version == nil else { return }
+        let applications: [Application]? = try decoder.container(keyedBy: FieldName.self).lenient(
+            FieldName("applications"))
+        version = applications?.first { $0.name == "rabbit" }?.version
     }
 }

@@ -36,11 +36,11 @@ extension Action {
 
     static let switchToGroups = Action(
         name: "groups", defaultKeys: [.tab], label: "groups",
-        description: "go to the groups, to act on a whole one, and back",
+        description: "go to the largest group, to act on a whole one, and back",
         group: .move, needsSelection: true, needs: [.shownGroups], footerRank: 1,
         run: { state in
             state.feed?.isInGroups.toggle()
-            state.feed?.log.follows = false
+            if state.feed?.isInGroups == true { state.feed?.log.selectLargestGroup() }
             return []
         })
 
@@ -65,7 +65,9 @@ extension Action {
         name: "move-messages", defaultKeys: ["M"], label: "send back/move",
         description: "send the chosen messages back, or move or copy them",
         group: .change, isDangerous: true, needsSelection: true, needs: [.wholeMessages, .noRunningMove], footerRank: 1,
-        run: { state in state.feed.map { state.open(.move($0.choice, at: state.now)) } ?? [] })
+        run: { state in
+            state.feed.map { state.open(.move($0.choice, copies: state.copiesDirectory, at: state.now)) } ?? []
+        })
 
     static let dropMessages = Action(
         name: "drop-messages", defaultKeys: [.control("d")], label: "drop", description: "delete the chosen messages",
@@ -150,8 +152,7 @@ extension MessageFeed {
 extension ConsoleState {
     mutating func askToBrowse(_ id: QueueID) -> [Effect] {
         let queue = knownQueue.flatMap { $0.id == id ? $0 : nil } ?? monitor.queues.value?.items.first { $0.id == id }
-        let effect = RequeueEffect(queue, monitor.capabilities)
-        return open(.browse(id, effect, hasConsumers: queue?.consumers != 0, nextTicket(), at: now))
+        return open(.browse(id, hasConsumers: queue?.consumers != 0, copies: copiesDirectory, nextTicket(), at: now))
     }
 
     /// The editor has ended.
@@ -161,23 +162,11 @@ extension ConsoleState {
         let body = body.last == 10 && entry.message.body.last != 10 ? Array(body.dropLast()) : body
         self.feed?.draft?.body = body
         guard body != entry.message.body else { return status = .note("edit: the body is unchanged; nothing was sent") }
-        dialog = Form.move(feed.choice, body: body, at: now)
+        dialog = Form.move(feed.choice, body: body, copies: copiesDirectory, at: now)
     }
 
     /// A new name for a file with messages of a queue: "orders.dlq-20261228T091500Z.jsonl".
-    func fileName(for queue: QueueID) -> String {
-        let time = Date(timeIntervalSince1970: wallTime).formatted(
-            .iso8601.dateSeparator(.omitted).timeSeparator(.omitted))
-        return "\(queue.name.asFileName)-\(time).jsonl"
-    }
-}
-
-extension String {
-    /// Its beginning, with only such characters as no shell and no file system minds.
-    var asFileName: String {
-        let name = String(replacing(/[^A-Za-z0-9._]+/, with: "-").drop { $0 == "." || $0 == "-" }.prefix(80))
-        return name.isEmpty ? "unnamed" : name
-    }
+    func fileName(for queue: QueueID) -> String { queue.fileName(at: Date(timeIntervalSince1970: wallTime)) + ".jsonl" }
 }
 
 extension Precondition {
@@ -208,50 +197,73 @@ extension Precondition {
 
 extension Form {
     /// Asks how many messages to hold. From a queue with consumers it suggests few, because these do not get them meanwhile.
-    static func browse(
-        _ queue: QueueID, _ effect: RequeueEffect, hasConsumers: Bool, _ ticket: Ticket, at now: Duration
-    ) -> Form {
+    static func browse(_ queue: QueueID, hasConsumers: Bool, copies: String?, _ ticket: Ticket, at now: Duration)
+        -> Form
+    {
         let most = HoldStatus.maxMessages
+        let limit = Field.suggestion("at most", "\(hasConsumers ? 100 : most)")
+            .hint("Up to \(Figures.exact(most)) messages, and \(HoldStatus.maxBytes >> 20) MiB.")
         return Form(
-            "Look at the messages of \(queue.name)", verb: "Read",
-            warning: "No consumer gets them until you close the browser or are idle for two minutes. " + effect.warning,
-            fields: [
-                .suggestion("at most", "\(hasConsumers ? 100 : most)")
-                    .hint("Up to \(Figures.exact(most)) messages, and \(HoldStatus.maxBytes >> 20) MiB.")
-            ], at: now
-        ) { fields throws(Problem) in
+            "Look at the messages of \(queue.name)", verb: "Read", fields: [limit] + safetyField(copies), at: now
+        ) {
+            fields throws(Problem) in
             guard let count = Int(fields[0].text), (1...most).contains(count) else {
                 throw Problem(0, "enter a count from 1 to \(Figures.exact(most))")
             }
-            return .browse(queue, count: count, ticket)
-        }.overAMQP
+            return .browse(.look(at: queue, count: count, safetyCopies: safetyCopies(copies, fields)), ticket)
+                .withPreview
+        }.overAMQP.about(Mutation.holdingSummary)
     }
 }
 
 extension Mutation {
-    /// Holds the first messages of a queue for the browser. The change lasts until they are back in their queue.
-    static func browse(_ id: QueueID, count: Int, _ ticket: Ticket) -> Mutation {
-        Mutation(
-            words: Words(verb: "read", inProgress: "Reading", noun: "queue", title: id.name),
-            target: id, logged: ["count": .integer(count)], request: ticket,
-            readBlastRadius: { endpoint throws(EndpointError) in try await .requeuing(id, at: endpoint) },
-            asksOnSideEffects: true,
+    fileprivate static let holdingSummary =
+        "No consumer gets these messages until you close the browser or are idle for two minutes."
+
+    /// Holds the first messages of a queue for the browser, or for the order `sendBack`. The change lasts until they are
+    /// back in their queue.
+    static func browse(_ look: MoveOrder, _ ticket: Ticket, for sendBack: MoveOrder? = nil) -> Mutation {
+        let reading = ReadOrder.queue(look.from, count: look.count, safetyCopies: look.safetyCopies)
+        return Mutation(
+            words: Words(verb: "read", inProgress: "Reading", noun: "queue", title: look.from.name),
+            target: look.from, logged: ["count": .integer(look.count)],
+            request: Reading(ticket: ticket, order: sendBack ?? look),
+            readBlastRadius: { endpoint throws(EndpointError) in
+                let next = ["The messages are read first. You then see where they will go, and confirm."]
+                return try await .moving(
+                    look, summary: sendBack.map { [$0.summary] + next } ?? [holdingSummary], at: endpoint)
+            },
             willStart: { state in
                 state.status = nil
-                return state.showReading(.queue(id, count: count), ticket)
+                guard let sendBack else { return state.showReading(reading, ticket) }
+                state.feed = MessageFeed(reading, ticket, filter: MessageSelection(), at: state.now)
+                state.feed?.sendBack = SendBack(order: sendBack)
+                return []
             },
             perform: { context throws(EndpointError) in
-                .returned(
-                    try await context.worker(MessageFeedWorker.self).browse(
-                        id, count: count, ticket, at: context.endpoint))
+                try await context.worker(MessageFeedWorker.self)
+                    .browse(look, ticket, mayUseManagement: sendBack == nil, at: context.endpoint)
             },
             usesAMQP: true,
             didEnd: { state, result in
                 guard state.feed?.ticket == ticket else { return }
                 if case .failure(let error) = result { state.feed?.phase = .failed(error.message) }
-                // The panel says it.
-                if state.panel == .messages { state.status = nil }
+                if let risk = try? result.get().atRisk.first {
+                    guard let moved = state.feed?.sendBack?.result else { return }
+                    state.status = StatusMessage(outcome: .warning, text: "\(moved.text); \(risk.clause)")
+                } else if let moved = state.feed?.sendBack?.result {
+                    state.status = moved
+                } else if state.panel == .messages {
+                    // The panel says it.
+                    state.status = nil
+                }
             })
+    }
+
+    /// What makes two readings the same change.
+    struct Reading: Hashable, Sendable {
+        let ticket: Ticket
+        let order: MoveOrder
     }
 
     /// Deletes messages that the browser holds.
@@ -263,13 +275,5 @@ extension Mutation {
             }
         }
         return drop
-    }
-}
-
-extension BlastRadius {
-    /// What it does to messages that they are delivered and put back. The name must be typed if that could drop one.
-    static func requeuing(_ id: QueueID, at endpoint: any Inspecting) async throws(EndpointError) -> BlastRadius {
-        let effect = try await RequeueEffect.read(id, at: endpoint)
-        return BlastRadius(needsTypedName: effect.mayDrop) { _ in [effect.warning] }
     }
 }

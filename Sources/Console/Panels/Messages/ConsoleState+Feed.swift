@@ -44,7 +44,7 @@ extension ConsoleState {
         guard let old = feed else { return [] }
         switch old.order {
         case .tail(let order): return tail(order)
-        case .queue(let id, _): return askToBrowse(id)
+        case .queue(let id, _, _): return askToBrowse(id)
         case .stream(let id, let start):
             let effects = read(id, from: old.offsets.map { .offset(min($0.latest, .max - 1) + 1) } ?? start)
             feed?.log = old.log
@@ -89,7 +89,8 @@ extension ConsoleState {
     /// After each event: prepares what the panel draws, and asks for more messages if they fit.
     mutating func settleReading() -> [Effect] {
         guard var settled = feed else { return [] }
-        let busyAt = self[QueuesPanel.self].move != nil ? now : panel == .messages ? inputAt : .zero
+        let isLookedAt = panel == .messages || settled.sendBack != nil
+        let busyAt = self[QueuesPanel.self].move != nil ? now : isLookedAt ? inputAt : .zero
         settled.touchedAt = max(settled.touchedAt, busyAt)
         if settled.isHolding, now - settled.touchedAt >= MessageFeed.idleTime { return stopReading() }
         defer { feed = settled }

@@ -3,15 +3,10 @@ import MessagesModel
 
 /// What the messages of one group have in common.
 enum Grouping: Hashable, Sendable {
-    /// Of a dead letter its reason, its origin and the error that a consumer has noted; of any other message its key.
+    /// Of a failed message its reason, its origin and the error that a consumer has noted; of any other message its key.
     case cause
     /// ``ReadMessage/value(named:)``.
     case value(String)
-
-    /// Where clients and frameworks note why a message has failed: Spring AMQP, MassTransit, NServiceBus.
-    private static let errorHeaders = [
-        "error", "x-error", "x-exception-message", "MT-Fault-Message", "NServiceBus.ExceptionInfo.Message",
-    ]
 
     /// The groupings that make sense for some messages.
     static func all(for messages: some Sequence<ReadMessage>) -> [Grouping] {
@@ -27,12 +22,10 @@ enum Grouping: Hashable, Sendable {
         if case .value(let name) = self {
             return message.value(named: name).map { $0.isEmpty ? "(empty)" : $0 } ?? "(none)"
         }
-        var death = message.firstReason.map { $0 + (message.origin.map { " from " + $0 } ?? "") }
-        if let last = message.reason, last != message.firstReason {
-            death = death.map { "\($0), then \(last)" } ?? last
+        let failure = message.failure.map { failure in
+            "\(failure.reason ?? "dead-lettered") from \(failure.originName)"
         }
-        let error = Self.errorHeaders.lazy.compactMap { message.properties.headers?[$0]?.text }.first
-        return (death ?? "key \(message.routingKey.isEmpty ? "(empty)" : message.routingKey)")
-            + (error.map { ": " + $0 } ?? "")
+        return (failure ?? "key \(message.key.isEmpty ? "(empty)" : message.routingKey)")
+            + (message.error.map { ": " + $0 } ?? "")
     }
 }

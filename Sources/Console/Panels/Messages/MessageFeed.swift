@@ -21,6 +21,8 @@ struct MessageFeed: Sendable {
     var log: MessageLog
     var tail: TailStatus?
     var hold: HoldStatus?
+    /// Set if the queue is read only to send its messages back.
+    var sendBack: SendBack?
     /// Why a queue was read through the management API; nil if it was read over AMQP.
     var withoutAMQP: String?
     /// When the user last did something with the messages.
@@ -85,7 +87,7 @@ extension MessageFeed {
         switch order {
         case .tail(let order): "tail of \(order.exchange.name)" + (order.key.isEmpty ? "" : ", key \(order.key)")
         case .stream(let id, _): "stream \(id.name)" + (offsets.map { ", offsets \($0.first) to \($0.latest)" } ?? "")
-        case .queue(let id, _): "queue \(id.name)"
+        case .queue(let id, _, _): "queue \(id.name)"
         }
     }
 

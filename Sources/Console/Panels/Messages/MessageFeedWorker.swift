@@ -3,6 +3,7 @@ import ManagementModel
 import MessagesModel
 import Monitor
 import Synchronization
+import Topology
 
 /// What the console asks of the reading of messages. The ticket names the reading.
 enum ReadCommand: Request {
@@ -124,23 +125,30 @@ final class MessageFeedWorker: Worker {
         return true
     }
 
-    /// Reads a queue, and returns the number of messages that have gone back to it once the reading has ended.
+    /// Reads a queue, and returns once its messages have gone back to it.
     func browse(
-        _ id: QueueID, count: Int, _ ticket: Ticket, at endpoint: PollingClient.Endpoint
-    ) async throws(EndpointError) -> Int {
+        _ look: MoveOrder, _ ticket: Ticket, mayUseManagement: Bool, at endpoint: PollingClient.Endpoint
+    ) async throws(EndpointError) -> MutationResult {
+        let id = look.from
         do throws(EndpointError) {
-            try await begin(.queue(id, count: count), ticket, at: endpoint)
-        } catch .notBegun(_, let reason) {
+            try await begin(.queue(id, count: look.count, safetyCopies: look.safetyCopies), ticket, at: endpoint)
+        } catch .notBegun(let what, let reason) where mayUseManagement {
+            // Management puts the messages back at once, and its JSON cannot be restored exactly.
+            let losses = try await MovePlan.read(look, at: endpoint).source?.losses(returning: .init(), heldSince: nil)
+            guard look.safetyCopies == nil || losses == [] else {
+                throw .notBegun(
+                    what, reason: "\(reason); switch the safety copy off to look through the management API")
+            }
             let fetched = try await endpoint.getMessages(
-                vhost: id.vhost, queue: id.name, count: min(count, Self.maxFetched), mode: .requeue,
+                vhost: id.vhost, queue: id.name, count: min(look.count, Self.maxFetched), mode: .requeue,
                 truncate: ReadMessage.keptBytes)
             let now = Int(Date().timeIntervalSince1970 * 1_000)
             post(.read(.fetched(ticket, fetched.map { ReadMessage($0, receivedAt: now) }, reason: reason)))
-            return fetched.count
+            return .returned(fetched.count)
         }
         let running = running(ticket)
         await running?.task.value
-        return running?.source.hold?.held ?? 0
+        return .returned(running?.source.hold?.held ?? 0, atRisk: running?.source.hold?.atRisk)
     }
 
     /// What moves the messages that a reading holds; nil if another reading has replaced it.

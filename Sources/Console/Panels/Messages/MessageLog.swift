@@ -108,6 +108,12 @@ struct MessageLog: Sendable {
         move(by: groups[max(0, min(place + step, groups.count - 1))].first - cursor)
     }
 
+    /// Selects the first message of the largest group, unless the selected message is in that group.
+    mutating func selectLargestGroup() {
+        follows = false
+        if let place = groupCursor, place > 0 { moveGroup(by: -place) }
+    }
+
     /// Marks some listed messages; if all of them are marked, removes their marks.
     mutating func toggleMarks(_ entries: [Entry]) {
         let numbers = Set(entries.map(\.number))

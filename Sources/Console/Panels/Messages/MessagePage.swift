@@ -16,6 +16,8 @@ struct MessagePage: Sendable {
     /// Most headers that are shown, and most characters of each.
     private static let maxHeaders = 200
     private static let maxValueLength = 1_024
+    /// Most lines that are shown of a header such as a stack trace.
+    private static let maxValueLines = 200
 
     let source: Source
     /// The formats that fit the body, and the one shown.
@@ -37,7 +39,7 @@ struct MessagePage: Sendable {
         // The path has said what these headers mean. They come last, in case someone looks for them.
         let all = message.headerFields.prefix(Self.maxHeaders + 1)
         let isOfDeath = { (field: ReadMessage.Field) in
-            ["x-death", "x-first-death-", "x-last-death-"].contains(where: field.name.hasPrefix)
+            ReadMessage.isDeathHeader(String(field.name.prefix { $0 != "[" }))
         }
         add("HEADERS", all.prefix(Self.maxHeaders).filter { !isOfDeath($0) }, hasTypes: true, clock: clock)
         if all.count > Self.maxHeaders { add([("… more headers are not shown", .warning)]) }
@@ -53,7 +55,7 @@ struct MessagePage: Sendable {
         add([
             ("published to ", .dim), (exchange.isEmpty ? "the default exchange" : exchange, .text),
             (" with key ", .dim),
-            (deaths.first?.routingKey ?? message.routingKey, .text),
+            (String(decoding: deaths.first?.keys.first ?? message.key, as: UTF8.self), .text),
         ])
         for death in deaths {
             let time = death.time.map { (death.count > 1 ? " first at " : " at ") + clock($0) } ?? ""
@@ -80,15 +82,27 @@ struct MessagePage: Sendable {
         lines += [[], [(title, .header)]]
         let labelWidth = min(fields.widest(\.name), source.width / 2)
         for field in fields {
-            let words = field.value.words
+            let all = field.value.words.split(whereSeparator: \.isNewline)
+            guard all.count < 2 else {
+                add([(field.name, .dim)])
+                for line in all.prefix(Self.maxValueLines) {
+                    add([("  " + Self.cut(line.replacing("\t", with: "    ")), .text)], indent: 6, isProse: false)
+                }
+                if all.count > Self.maxValueLines { add([("  … more lines are not shown", .warning)]) }
+                continue
+            }
             let time = field.name.hasSuffix("time") || field.value.typeName == "timestamp" ? field.value.seconds : nil
             let notes = [hasTypes ? field.value.typeName : nil, time.map(clock)].compactMap { $0 }
             add(
                 [
                     (TextWidth.padRight(field.name, labelWidth) + "  ", .dim),
-                    (words.prefix(Self.maxValueLength) + (words.count > Self.maxValueLength ? "…" : ""), .text),
+                    (Self.cut(field.value.words[...]), .text),
                 ] + notes.map { ("  " + $0, .dim) }, indent: labelWidth + 2)
         }
+    }
+
+    private static func cut(_ text: Substring) -> String {
+        text.prefix(maxValueLength) + (text.count > maxValueLength ? "…" : "")
     }
 
     private mutating func addBody(_ body: ShownBody, size: Int) {

@@ -44,7 +44,7 @@ struct MessagesPanel: Panel {
 
     static func perform(_ action: Action, _ state: inout ConsoleState) -> [Effect]? { state.performOnMessages(action) }
 
-    static func afterEvent(_ state: inout ConsoleState) -> [Effect] { state.settleReading() }
+    static func afterEvent(_ state: inout ConsoleState) -> [Effect] { state.settleReading() + state.settleSendBack() }
 }
 
 extension Action {
@@ -95,7 +95,7 @@ extension Action {
             switch state.feed?.order {
             case .tail(let order): state.open(.tail(order, at: state.now))
             case .stream(let id, _): state.open(.read(id, utcOffset: state.settings.utcOffset, at: state.now))
-            case .queue(let id, _): state.askToBrowse(id)
+            case .queue(let id, _, _): state.askToBrowse(id)
             case nil: []
             }
         })

@@ -143,12 +143,14 @@ enum MessagesPanelView {
             case .stream: ("OFFSET", true, .dim, { $0.message.offset.map { "\($0)" } ?? "" })
             case .queue: ("#", true, .dim, { "\($0.number + 1)" })
             }
-        let key: Cells = ("KEY", false, .text, { $0.message.deaths.last?.routingKey ?? $0.message.routingKey })
+        let key: Cells = (
+            "KEY", false, .text, { String(decoding: $0.message.failure?.keys.first ?? $0.message.key, as: UTF8.self) }
+        )
         let size: Cells = ("SIZE", true, .dim, { Figures.bytes($0.message.size) })
         guard feed.isQueue else { return [place, key, size] }
         let age: Cells = ("AGE", true, .dim, { Figures.age($0.message.since.map { .seconds(now - $0) }) })
-        let why: Cells = ("WHY", false, .text, { $0.message.firstReason ?? "" })
-        let from: Cells = ("FROM", false, .text, { $0.message.origin ?? "" })
+        let why: Cells = ("WHY", false, .text, { $0.message.failure?.reason ?? "" })
+        let from: Cells = ("FROM", false, .text, { $0.message.failure?.originName ?? "" })
         return [place, age, why, from, size, key]
     }
 

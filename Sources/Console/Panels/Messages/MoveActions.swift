@@ -13,18 +13,20 @@ extension Action {
             + [.noRunningMove],
         footerRank: 8, naming: .target,
         run: { state in
-            let requeue = RequeueEffect(state.knownQueue, state.monitor.capabilities)
-            return state.act(on: state.targetQueue) { state, id in
+            state.act(on: state.targetQueue) { state, id in
                 let sendsBack = state.attention.items.contains { $0.hasDeadLetters && $0.opens == .queue(id) }
-                return state.open(.move(from: id, requeue, sendsBack: sendsBack, at: state.now))
+                return state.open(
+                    .move(
+                        from: id, sendsBack: sendsBack, copies: state.copiesDirectory, state.nextTicket(), at: state.now
+                    ))
             }
         })
 }
 
 extension Mutation {
     /// Moves, copies, saves, restores or drops messages in the background. `holder` is the reading that holds the listed
-    /// ones.
-    static func move(_ order: MoveOrder, heldBy holder: Ticket? = nil) -> Mutation {
+    /// ones, and `summary` the first sentence of its confirmation.
+    static func move(_ order: MoveOrder, heldBy holder: Ticket? = nil, summary: String? = nil) -> Mutation {
         var logged: [String: JSONValue] = ["count": order.count == MoveOrder.all ? "all" : .integer(order.count)]
         if case .file(let file) = order.source { logged["from"] = .string(file.path) }
         if order.target != .nowhere { logged["keeps"] = .bool(order.keeps) }
@@ -36,7 +38,9 @@ extension Mutation {
                 title: order.from.name + (order.namesTarget ? " to \(order.target.words)" : ""),
                 button: order.target == .nowhere ? "Drop" : "Start"),
             target: order.from, logged: logged, request: order,
-            readBlastRadius: { endpoint throws(EndpointError) in try await .requeuing(order.from, at: endpoint) },
+            readBlastRadius: { endpoint throws(EndpointError) in
+                try await .moving(order, summary: [summary ?? order.summary], at: endpoint)
+            },
             refusal: { state in Precondition.noRunningMove.refusal(state).map { "move: \($0)" } },
             willStart: { state in
                 state[QueuesPanel.self].move = MoveUnderWay(order: order, startedAt: state.now)
@@ -58,6 +62,22 @@ extension Mutation {
                 state.feed?.log.remove(tags: tally.gone)
                 if tally.moved == order.count { state.feed?.log.clearMarks() }
             })
+    }
+}
+
+extension BlastRadius {
+    /// What an order will do to its messages. The name must be typed if the broker could drop one of which there is no copy.
+    static func moving(_ order: MoveOrder, summary: [String], at endpoint: any Inspecting) async throws(EndpointError)
+        -> BlastRadius
+    {
+        // A form asks while a name is being typed, and the plan reads the whole virtual host.
+        if case .queue(let name) = order.target {
+            _ = try await endpoint.listedQueue(QueueID(vhost: order.from.vhost, name: name), withStatistics: false)
+        }
+        let notice = MoveNotice(try await MovePlan.read(order, at: endpoint))
+        return BlastRadius(needsTypedName: notice.risksLoss, warnings: notice.warnings) { _ in
+            summary + notice.destinations + notice.details
+        }
     }
 }
 
@@ -85,8 +105,12 @@ extension ActionLog {
         return try result.get()
     }
 
-    /// The folder of the copies that purges and deletions keep.
-    var copies: String { file.deletingLastPathComponent().appending(path: "copies").path(percentEncoded: false) }
+    /// The directory for copies of a broker's messages. Each broker has its own, so that no copy is restored to another
+    /// one by mistake. `broker` is the name of its context, or its first address.
+    package func copies(of broker: String) -> String {
+        let name = broker.asFileName === broker ? broker : "\(broker.asFileName)-\(broker.stableHash)"
+        return file.deletingLastPathComponent().appending(path: "copies/\(name)").path(percentEncoded: false)
+    }
 
     /// See ``RestoreFile/notes``.
     package var restoreNotes: String {

@@ -1,19 +1,19 @@
 import Foundation
 import ManagementModel
-package import MessagesModel
+import MessagesModel
 
 extension Form {
     private static let kinds = ["a queue", "an exchange", "their origin"]
 
-    /// Moves or copies the messages of a queue: to a queue, through an exchange, or back to where they were dead-lettered
-    /// from. `sendsBack` chooses the last of these beforehand.
-    static func move(from queue: QueueID, _ requeue: RequeueEffect, sendsBack: Bool = false, at now: Duration) -> Form {
+    /// Moves or copies the messages of a queue: to a queue, through an exchange, or back to where they failed. `sendsBack`
+    /// chooses the last of these beforehand. `ticket` is for the reading that sending back begins with.
+    static func move(from queue: QueueID, sendsBack: Bool, copies: String?, _ ticket: Ticket, at now: Duration) -> Form
+    {
         Form(
             "Move messages of \(queue.name)", verb: "Start",
-            warning: MoveOrder.changes + " Messages that are read and do not go are put back. " + requeue.warning,
             fields: targetFields(in: queue.vhost, sendsBack: sendsBack) + [
                 .suggestion("count", "all"), .text("only"), .choice("mode", ["move", "copy"]),
-            ], at: now
+            ] + safetyField(copies), at: now
         ) { fields throws(Problem) in
             var order = MoveOrder(from: queue, to: try target(fields, from: queue), keeps: fields[4].text == "copy")
             order.selection = try selection(fields[3].text, field: 3)
@@ -21,35 +21,35 @@ extension Form {
             guard let count = fields[2].text == "all" ? limit : Int(fields[2].text), (1...limit).contains(count) else {
                 throw Problem(2, "all, or a count from 1 to \(Figures.exact(limit))")
             }
-            order.count = count
-            var move = Mutation.move(order)
-            move.asksOnSideEffects = order.holdsMessages || requeue.mayDrop
-            return move
+            (order.count, order.safetyCopies) = (count, safetyCopies(copies, fields))
+            return (order.target == .origin ? Mutation.browse(order.look, ticket, for: order) : .move(order))
+                .withPreview
         }.overAMQP
     }
 
     /// The same for the messages that are chosen in the browser; with `body`, for one that was edited.
-    static func move(_ choice: MessageChoice, body: [UInt8]? = nil, at now: Duration) -> Form {
-        let sendsBack = choice.messages.allSatisfy { $0.origin != nil }
-        let edit = body.map { " It gets the new body of \($0.count.counting("byte"))." } ?? ""
+    static func move(_ choice: MessageChoice, body: [UInt8]? = nil, copies: String?, at now: Duration) -> Form {
+        let sendsBack = choice.messages.allSatisfy { $0.failure != nil }
+        let summary = choice.words + (body.map { " It gets the new body of \($0.count.counting("byte"))." } ?? "")
         let own = body != nil && !sendsBack && choice.holder != nil ? choice.from.name : ""
         return Form(
             body == nil ? "Move messages of \(choice.from.name)" : "Publish the edited message", verb: "Start",
-            warning: "\(choice.words)\(edit) \(MoveOrder.changes)",
             fields: targetFields(in: choice.from.vhost, to: own, sendsBack: sendsBack) + [
                 .choice("mode", choice.holder == nil ? ["copy"] : ["move", "copy"])
-            ], at: now
+            ] + safetyField(choice.holder == nil ? nil : copies), at: now
         ) { fields throws(Problem) in
             let target = try target(fields, from: body == nil && choice.holder != nil ? choice.from : nil)
-            return .move(choice.order(to: target, keeps: fields[2].text == "copy", body: body), heldBy: choice.holder)
-        }.overAMQP
+            var order = choice.order(to: target, keeps: fields[2].text == "copy", body: body)
+            order.safetyCopies = safetyCopies(copies, fields)
+            return .move(order, heldBy: choice.holder, summary: summary).withPreview
+        }.overAMQP.about(summary)
     }
 
     /// Writes the chosen messages to a file.
     static func save(_ choice: MessageChoice, as name: String, at now: Duration) -> Form {
-        Form(
+        let summary = "\(choice.words) They go to a file of JSON lines that only you can read."
+        return Form(
             "Save messages of \(choice.from.name)", verb: "Save",
-            warning: "\(choice.words) They go to a file of JSON lines that only you can read.",
             fields: [
                 .suggestion("file", name).hint("'warren messages restore FILE QUEUE' publishes them again."),
                 .choice("then", choice.holder == nil ? ["keep them"] : ["keep them", "remove them"])
@@ -58,8 +58,21 @@ extension Form {
         ) { fields throws(Problem) in
             if fields[0].text.isEmpty { throw Problem(0, "enter the name of a file") }
             let path = URL(filePath: NSString(string: fields[0].text).expandingTildeInPath).path(percentEncoded: false)
-            return .move(choice.order(to: .file(path), keeps: fields[1].text == "keep them"), heldBy: choice.holder)
-        }
+            let order = choice.order(to: .file(path), keeps: fields[1].text == "keep them")
+            return .move(order, heldBy: choice.holder, summary: summary).withPreview
+        }.about(summary)
+    }
+
+    private static let safetyLabel = "safety copy"
+
+    /// The switch with which the user declines a safety copy; none if no copy may be kept.
+    static func safetyField(_ copies: String?) -> [Field] {
+        let hint = "Saves any message that the broker could drop because of this."
+        return copies == nil ? [] : [.flag(safetyLabel, true).hint(hint)]
+    }
+
+    static func safetyCopies(_ copies: String?, _ fields: [Field]) -> String? {
+        fields.contains { $0.label == safetyLabel && $0.isOn } ? copies : nil
     }
 
     static func selection(_ text: String, field: Int) throws(Problem) -> MessageSelection {
@@ -95,11 +108,4 @@ extension Form {
             return .origin
         }
     }
-}
-
-extension MoveOrder {
-    /// What is different about a message that is published again.
-    package static let changes =
-        "A move changes only the broker's counters, CC (to CC-moved) and, for a queue, the routing key. "
-        + "Messages with another user's user-id stay. The move stops at a full queue."
 }

@@ -44,6 +44,19 @@ extension MoveOrder {
         return target == .nowhere ? ("drop from", "dropping from") : ("save from", "saving")
     }
 
+    /// What it does, as a sentence.
+    package var summary: String {
+        if case .file(let file) = source {
+            return "The messages of \(file.path) are published to the end of the queue. The file stays."
+        }
+        let which =
+            source != .queue
+            ? Figures.messages(count) : count == Self.all ? "the ready messages" : "up to \(Figures.messages(count))"
+        let filter = selection.isEmpty ? "" : " with \(selection.text)"
+        let verb = keeps ? "Copy" : "Move"
+        return "\(verb) \(which)\(filter) to \(target.words)."
+    }
+
     /// Whether the words about it name the target besides the queue.
     var namesTarget: Bool { !isRestore && target != .nowhere }
 }
@@ -63,21 +76,20 @@ extension MoveTally {
         var parts = ["\(Figures.messages(moved)) \(done)"]
         if isEstimate {
             parts = [moved > 0 ? "about \(parts[0]) by a shovel" : "done by a shovel; no count is available yet"]
+            parts.append("their routing key is now \(order.target.words)")
         }
         if let firstLine, firstLine > 1 { parts[0] += " from line \(firstLine) on" }
-        let stay = order.isRestore ? "stay in the file" : "stay"
-        if unselected > 0 { parts.append("\(Figures.exact(unselected)) left out by the filter") }
-        if foreign > 0 { parts.append("\(Figures.exact(foreign)) \(stay): their user-id is another user's") }
-        if unroutable > 0 {
-            let reason =
-                order.target == .origin ? "they name no origin, or that queue is gone" : "unroutable at the target"
-            parts.append("\(Figures.exact(unroutable)) \(stay): \(reason)")
-        }
+        if !destinations.isEmpty { parts[0] += " (\(MoveNotice.destinations(destinations).joined(separator: ", ")))" }
+        parts += StayReason.allCases.compactMap { reason in staying[reason].map(reason.clause(count:)) }
         if beyondLimit > 0 {
             let limit = Figures.exact(HoldStatus.maxMessages)
             parts.append("\(Figures.exact(beyondLimit)) were not looked at: no more than \(limit) are held")
+            if !order.selection.isEmpty {
+                parts.append("to search all of them, use 'warren messages save --take' and then 'restore --only'")
+            }
         }
         if unsure > 0 { parts.append("up to \(Figures.exact(unsure)) may be duplicated") }
+        parts += atRisk.map(\.clause)
         if let problem { parts.append(problem) }
         if let nextLine { parts.append("the same restore goes on at line \(nextLine)") }
         if moved == 0, !isEstimate, parts.count == 1 {
@@ -89,12 +101,12 @@ extension MoveTally {
     /// A move of no message, or of fewer than were meant, is a warning.
     var outcome: StatusMessage.Outcome {
         if problem != nil || unsure > 0 { return .failed }
-        return isComplete && (moved > 0 || isEstimate) ? .accepted : .warning
+        return isComplete && atRisk.isEmpty && (moved > 0 || isEstimate) ? .accepted : .warning
     }
 
     /// Whether every message that was meant has gone.
     package var isComplete: Bool {
-        problem == nil && unsure + foreign + unroutable + beyondLimit == 0 && nextLine == nil
+        problem == nil && unsure + beyondLimit == 0 && staying.keys.allSatisfy { $0 == .unselected } && nextLine == nil
     }
 }
 

@@ -6,6 +6,8 @@ import Terminal
 
 /// The file in which a purge or a deletion keeps the messages of a queue.
 struct QueueCopy: Hashable, Sendable {
+    static let label = "keep a copy of the messages"
+
     /// About what a line has besides the body.
     private static let lineBytes = 200
     /// How long the statistics may take to show that the queue is empty.
@@ -18,26 +20,30 @@ struct QueueCopy: Hashable, Sendable {
 
     /// Publishes the messages to their queue again.
     var restore: Mutation {
-        .move(
-            MoveOrder(
-                from: queue, source: .file(RestoreFile(path: path, notes: notes, checksQueue: true)),
-                to: .queue(queue.name)))
+        let file = RestoreFile(path: path, notes: notes, savedVhost: queue.vhost, savedQueue: queue.name)
+        return .move(MoveOrder(from: queue, source: .file(file), to: .queue(queue.name)))
     }
 
-    private var order: MoveOrder { MoveOrder(from: queue, to: .file(path)) }
+    var directory: String { (path as NSString).deletingLastPathComponent }
+
+    private var order: MoveOrder {
+        var order = MoveOrder(from: queue, to: .file(path))
+        order.safetyCopies = directory
+        return order
+    }
 
     private func radius(
         _ found: QueueInfo, at endpoint: any Inspecting, undo: Undo?, _ condition: String
     ) async throws(EndpointError) -> BlastRadius {
         let bytes = both(found.messageBytesReady, found.messagesReady).map { $0 &+ $1 &* Self.lineBytes }
         let size = bytes.map { "about \(Figures.bytes($0))" } ?? "of unknown size"
-        let effect = try await RequeueEffect.read(queue, at: endpoint)
-        return BlastRadius(needsTypedName: effect.mayDrop, undo: undo) { age in
+        let notice = MoveNotice(try await MovePlan.read(order, at: endpoint))
+        return BlastRadius(undo: undo, warnings: notice.warnings) { age in
             [
-                "\(found.messagesReady.map(Figures.exact) ?? "The") ready (\(age)) go to a copy, \(size):", path,
+                "\(found.messagesReady.map(Figures.exact) ?? "The") ready (\(age)) go to a copy, \(size): \(path)",
                 "Each is removed once it is on the disk. " + condition,
                 "A message with another user's user-id can be restored only by that user.",
-            ] + (effect.mayDrop ? ["If the copy fails, messages are put back. " + effect.warning] : [])
+            ]
         }
     }
 
@@ -48,10 +54,7 @@ struct QueueCopy: Hashable, Sendable {
             words: plain.words, target: queue, logged: plain.logged.merging(move.logged) { $1 }, request: order,
             refusal: move.refusal, willStart: move.willStart,
             perform: { context throws(EndpointError) in
-                // If this fails, so does the writing, and that says why.
-                try? FileManager.default.createDirectory(
-                    at: URL(filePath: path).deletingLastPathComponent(), withIntermediateDirectories: true,
-                    attributes: [.posixPermissions: 0o700])
+                FileManager.default.createPrivateDirectory(directory)
                 return try await perform(context)
             }, usesAMQP: true, job: .move, didEnd: move.didEnd, removes: plain.removes)
     }
@@ -106,8 +109,7 @@ struct QueueCopy: Hashable, Sendable {
     }
 
     fileprivate static let restoreSentences = [
-        "The messages of the copy are published to the end of the queue; a restore that has stopped goes on where it was. The copy stays.",
-        MoveOrder.changes,
+        "The messages of the copy are published to the end of the queue; a restore that has stopped goes on where it was. The copy stays."
     ]
 
     /// Returns why the queue was not deleted; nil if it was.
@@ -160,7 +162,7 @@ extension Mutation {
     func offering(_ copy: QueueCopy?, _ keeping: @escaping @Sendable (QueueCopy, Mutation) -> Mutation) -> Mutation {
         guard let copy else { return self }
         var offer = self
-        let label = "keep a copy of the messages"
+        let label = QueueCopy.label
         offer.options.append(
             Option(label: label, isOn: false, isCondition: false) {
                 var kept = keeping(copy, self)
@@ -172,6 +174,17 @@ extension Mutation {
 }
 
 extension Undo {
+    /// The warnings about the restore among its steps. The queue may not exist yet, and then only the file is looked at.
+    @Sendable func readWarnings(_ endpoint: any Inspecting) async throws(EndpointError) -> BlastRadius {
+        guard let order = steps.last?.request as? MoveOrder, case .file(let file) = order.source else {
+            return BlastRadius { _ in [] }
+        }
+        guard steps.count == 1 else {
+            return BlastRadius(warnings: RestoreNotes.warnings(about: file, order, on: endpoint.address)) { _ in [] }
+        }
+        return try await .moving(order, summary: [], at: endpoint)
+    }
+
     fileprivate static func restoring(_ restore: Mutation, to queue: QueueID) -> Undo {
         Undo(
             target: queue, hint: "brings them back",
@@ -181,12 +194,15 @@ extension Undo {
 }
 
 extension ConsoleState {
-    /// Each broker has its own folder, so that no copy is restored to another one by mistake.
-    fileprivate var copiesFolder: String? { settings.actionLog.map { $0.copies + "/" + brokerName.asFileName } }
+    /// Where this broker's copies are; nil if the console keeps no files.
+    fileprivate var copiesFolder: String? { settings.actionLog?.copies(of: settings.copiesOwner ?? brokerName) }
+
+    /// Where new copies go; nil if none may be made.
+    var copiesDirectory: String? { settings.allowsCopies ? copiesFolder : nil }
 
     /// Where a copy of the queue would go; nil if none can be made.
     func copy(of queue: QueueID) -> QueueCopy? {
-        guard let log = settings.actionLog, let folder = copiesFolder, knownQueue?.isStream != true else { return nil }
+        guard let log = settings.actionLog, let folder = copiesDirectory else { return nil }
         return QueueCopy(queue: queue, path: folder + "/" + fileName(for: queue), notes: log.restoreNotes)
     }
 }
@@ -196,7 +212,7 @@ extension ConsoleState {
 extension Action {
     static let copies = Action(
         name: "copies", defaultKeys: ["U"], label: "copies",
-        description: "list the copies of purged queues, to restore or remove one",
+        description: "list the copies of messages, to restore or remove one",
         group: .change, needs: [Precondition { $0.settings.actionLog == nil ? "this console keeps no copies" : nil }],
         run: { state in
             both(state.copiesFolder, state.settings.actionLog).map {
@@ -256,25 +272,22 @@ struct ListCopies: Request {
             state.dialog = ChoiceMenu(
                 title: lines[place].1, verb: "run", key: "U",
                 choices: [(" ", "restore to its queue"), (" ", "remove the file")], cursor: 0
-            ) { choice, state in choice == 0 ? restore(found[place], &state) : state.confirm(removal(of: found[place]))
+            ) { choice, state in
+                if let refusal = state.gate.refusal(at: state.now) {
+                    return state.refuse("\(choice == 0 ? "restore" : "remove"): \(refusal)")
+                }
+                return choice == 0 ? restore(found[place], &state) : state.confirm(removal(of: found[place]))
             }
             return []
         }
     }
 
     private func restore(_ found: Found, _ state: inout ConsoleState) -> [Effect] {
-        if let refusal = state.gate.refusal(at: state.now) { return state.refuse("restore: \(refusal)") }
         switch found.queue {
         case .failure(let error): return state.refuse("restore: \(error)")
         case .success(nil): return state.refuse("restore: the copy is empty")
         case .success(let queue?):
-            let copy = QueueCopy(queue: queue, path: found.path, notes: notes)
-            var restore = copy.restore
-            restore.readBlastRadius = { endpoint throws(EndpointError) in
-                _ = try await endpoint.listedQueue(queue, withStatistics: false)
-                return BlastRadius { _ in QueueCopy.restoreSentences }
-            }
-            return state.confirm(restore)
+            return state.confirm(QueueCopy(queue: queue, path: found.path, notes: notes).restore)
         }
     }
 
@@ -297,6 +310,6 @@ struct ListCopies: Request {
                     throw .notBegun("the removal", reason: error.systemReason)
                 }
                 return .accepted
-            }, onlyReads: true)
+            })
     }
 }

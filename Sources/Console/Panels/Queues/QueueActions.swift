@@ -1,4 +1,5 @@
 import ManagementModel
+import MessagesModel
 import Monitor
 import Terminal
 
@@ -26,7 +27,7 @@ extension Action {
         description: "remove the queue's ready messages",
         group: .change, isDangerous: true, needsSelection: true, needs: purgeChecks.map(\.need), footerRank: 3,
         naming: .target,
-        run: { $0.askToChangeQueues("purge", purgeChecks) { .purgeQueue($0, copy: $1) } })
+        run: { $0.askToChangeQueues(.purge, purgeChecks) })
 
     private static let deleteChecks: [QueueCheck] = [.addressable, .notExclusive, .notProtected, .hasMajority]
 
@@ -35,13 +36,7 @@ extension Action {
         description: "delete the queue with its messages",
         group: .change, isDangerous: true, needsSelection: true, needs: deleteChecks.map(\.need), footerRank: 4,
         naming: .target,
-        run: { state in
-            let effects = state.askToChangeQueues("delete", deleteChecks) {
-                .deleteQueue($0, ifEmpty: false, ifUnused: false, copy: $1)
-            }
-            guard let question = state.dialog as? BulkDialog else { return effects }
-            return state.readSideEffects(of: .deleteQueues(question.mutations.map(\.target)))
-        })
+        run: { $0.askToChangeQueues(.delete, deleteChecks) })
 
     static let undo = Action(
         name: "undo", defaultKeys: ["u"], label: "undo",
@@ -50,25 +45,45 @@ extension Action {
         needs: [
             Precondition {
                 $0.undoable.isEmpty
-                    ? "nothing to undo; \($0.keyName(of: .copies)) lists the copies of purged queues" : nil
+                    ? "nothing to undo; \($0.keyName(of: .copies)) lists the copies of messages" : nil
             }
         ],
         run: { $0.askUndo() })
 }
 
+/// What `p` and ctrl-d do to a queue.
+private enum QueueChange: String {
+    case purge, delete
+
+    /// The change with the switch "keep a copy", if `copy` is given.
+    func mutation(_ id: QueueID, offering copy: QueueCopy? = nil) -> Mutation {
+        self == .purge ? .purgeQueue(id, copy: copy) : .deleteQueue(id, ifEmpty: false, ifUnused: false, copy: copy)
+    }
+
+    func mutation(keeping copy: QueueCopy) -> Mutation {
+        self == .purge ? copy.purge(inPlaceOf: mutation(copy.queue)) : copy.delete(inPlaceOf: mutation(copy.queue))
+    }
+
+    func effects(on ids: [QueueID], at endpoint: any Inspecting) async throws(EndpointError) -> SideEffects {
+        self == .purge ? SideEffects() : try await .read(.deleteQueues(ids), at: endpoint)
+    }
+}
+
 extension ConsoleState {
     /// Asks before a change of the marked queues, or else of the selected one.
-    fileprivate mutating func askToChangeQueues(
-        _ verb: String, _ checks: [QueueCheck], _ mutation: (QueueID, QueueCopy?) -> Mutation
-    ) -> [Effect] {
-        guard actsOnMarks else { return act(on: targetQueue) { $0.confirm(mutation($1, $0.copy(of: $1))) } }
-        askBulk(verb, checks) { mutation($0, nil) }
+    fileprivate mutating func askToChangeQueues(_ change: QueueChange, _ checks: [QueueCheck]) -> [Effect] {
+        guard actsOnMarks else {
+            return act(on: targetQueue) {
+                $0.confirm(change.mutation($1, offering: $0.knownQueue?.isStream == true ? nil : $0.copy(of: $1)))
+            }
+        }
+        askBulk(change, checks)
         return []
     }
 
     /// Asks before purging or deleting the marked queues. Queues that cannot be changed are left out, and the question
     /// names them.
-    private mutating func askBulk(_ verb: String, _ checks: [QueueCheck], _ mutation: (QueueID) -> Mutation) {
+    private mutating func askBulk(_ change: QueueChange, _ checks: [QueueCheck]) {
         func refusal(_ queue: QueueInfo) -> String? { checks.compactMap { $0.refusal(queue, self) }.first }
         let all = markedRows.compactMap(\.queue)
         let marked = all.filter { refusal($0) == nil }
@@ -79,13 +94,12 @@ extension ConsoleState {
         func figure(_ count: Int) -> String { (unknown > 0 ? "at least " : "") + Figures.exact(count) }
         func words(_ count: Int) -> String { count == 1 ? "1 queue" : "\(Figures.exact(count)) queues" }
         let count = words(marked.count)
-        let names = marked.prefix(3).map(\.name).joined(separator: ", ") + (marked.count > 3 ? " …" : "")
         let loss =
-            verb == "purge"
+            change == .purge
             ? "Deletes \(figure(ready)) ready; \(figure(unacked)) unacked stay"
             : "Deletes them with \(figure(ready)) ready and \(figure(unacked)) unacked"
         let held = marked.reduce(0) { $0 &+ $1.heldBack }
-        var others = BlastRadius.sentences(heldBack: held, isPurge: verb == "purge")
+        var others = BlastRadius.sentences(heldBack: held, isPurge: change == .purge)
         if let leftOut, let reason = refusal(leftOut) {
             let rest = all.count - marked.count - 1
             let more = rest > 0 ? ", and \(Figures.exact(rest)) more" : ""
@@ -98,12 +112,48 @@ extension ConsoleState {
             unknown > 0
             ? "No message count for \(words(unknown))"
             : isMuch ? "Many messages" : unchecked > 0 ? "\(words(unchecked)) not checked yet" : nil
-        ask(
-            BulkDialog(
-                "\(verb.capitalizedFirst) \(count)?",
-                button: verb.capitalizedFirst, mutations: marked.map { mutation($0.id) },
-                typingReason: typingReason, listedAt: monitor.queuesCountedAt, at: now
-            ) { [others] age in ["\(count): \(names).", "\(loss) (as listed \(age) ago)."] + others })
+        let ids = marked.map(\.id)
+        var plain = BulkDialog.Variant(mutations: ids.map { change.mutation($0) }, typingReason: typingReason) {
+            [others] age in ["\(loss) (as listed \(age) ago)."] + others
+        }
+        if change == .delete {
+            plain.read = { endpoint throws(EndpointError) in
+                BlastRadius(effects: try await change.effects(on: ids, at: endpoint)) { _ in [] }
+            }
+        }
+        let verb = change.rawValue.capitalizedFirst
+        var question = BulkDialog(
+            "\(verb) \(count)?", button: verb, plain,
+            keepingCopies: keepingCopies(change, marked, leftOut: Array(others.suffix(leftOut == nil ? 0 : 1))),
+            listedAt: monitor.queuesCountedAt, at: now)
+        question.objects = marked.map { queue in
+            "\(queue.name) in vhost \(queue.vhost): \(queue.messagesReady.map(Figures.exact) ?? "an unknown number") ready"
+        }
+        ask(question)
+    }
+
+    /// The same changes with a copy of each queue; nil if copies are not allowed, or if a stream is among the queues.
+    private func keepingCopies(_ change: QueueChange, _ queues: [QueueInfo], leftOut: [String]) -> BulkDialog.Variant? {
+        let copies = queues.compactMap { $0.isStream ? nil : copy(of: $0.id) }
+        guard copies.count == queues.count, let directory = copies.first?.directory else { return nil }
+        var sentences = [
+            "The ready messages go to one copy for each queue, in \(directory). \(keyName(of: .copies)) lists the copies.",
+            change == .purge
+                ? "Each is removed once it is on the disk. Unacked messages stay."
+                : "A queue is deleted only if it is then empty, unacked included, and has no consumer.",
+        ]
+        if change == .delete, queues.contains(where: { $0.type == "quorum" }) {
+            sentences.append("A message that is published to a quorum queue in the last moment is lost.")
+        }
+        let ids = queues.map(\.id)
+        return BulkDialog.Variant(
+            mutations: copies.map(change.mutation(keeping:)),
+            read: { endpoint throws(EndpointError) in
+                BlastRadius(
+                    effects: try await change.effects(on: ids, at: endpoint),
+                    warnings: try await OtherProtocol.warnings(saving: ids, at: endpoint)
+                ) { _ in [] }
+            }, words: { [sentences] _ in sentences + leftOut })
     }
 }
 

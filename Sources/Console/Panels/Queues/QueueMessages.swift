@@ -2,6 +2,7 @@ import Foundation
 import ManagementModel
 import Policy
 import Terminal
+import Topology
 
 /// Where the messages of a queue are, and the rules by which a quorum queue delivers them again: a part of its detail.
 struct QueueMessages {
@@ -37,7 +38,8 @@ struct QueueMessages {
     }
 
     private static func limit(_ queue: QueueInfo, _ endpoint: EndpointCapabilities?) -> String {
-        guard let limit = RequeueEffect.deliveryLimit(of: queue, endpoint) else {
+        let broker = endpoint ?? EndpointCapabilities(product: .warren, version: "")
+        guard let limit = QueueBehaviour(queue, on: broker).deliveryLimit?.limit else {
             return "none: a message may return forever"
         }
         let end = queue.deadLetterExchange == nil ? "dropped" : "dead-lettered"

@@ -1,0 +1,12 @@
+/// Makes two requests side by side.
+/// - Throws: The error of the first, or else that of the second.
+package func concurrently<First: Sendable, Second: Sendable>(
+    _ first: @Sendable () async throws(EndpointError) -> First,
+    and second: @escaping @Sendable () async throws(EndpointError) -> Second
+) async throws(EndpointError) -> (First, Second) {
+    // `async let` loses the type of an error, so the error travels in a result.
+    async let later: Result<Second, EndpointError> = {
+        do throws(EndpointError) { return .success(try await second()) } catch { return .failure(error) }
+    }()
+    return (try await first(), try await later.get())
+}

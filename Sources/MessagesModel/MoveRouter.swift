@@ -1,0 +1,175 @@
+public import ManagementModel
+public import Topology
+
+/// Why a message that a move has looked at stays where it is.
+public enum StayReason: CaseIterable, Sendable {
+    case unselected
+    /// Its `user-id` is another user's, which RabbitMQ refuses.
+    case foreignUser
+    /// No queue takes it at the target.
+    case unroutable
+    /// It names no origin, or not exactly one other queue that exists.
+    case noOrigin
+    /// It cannot keep its routing key, and with the new key its dead letter would be dropped.
+    case deadLetterRoute
+    /// It was published over another protocol, and the user was not told which fields it would lose.
+    case otherProtocol
+}
+
+/// How one message is published, and where it arrives.
+public struct Placement: Sendable {
+    /// What its consumer or its dead-letter exchange will see differently.
+    public enum Change: Sendable {
+        case none
+        /// It arrives through the default exchange, with its own routing key.
+        case exchange
+        /// Its routing key becomes the queue's name.
+        case key
+    }
+
+    public let exchange: String
+    public let key: RoutingKey
+    /// The queue to name in the header `BCC` (RabbitMQ, "Sender-selected Distribution").
+    public var blindCopy: String?
+    public var change = Change.none
+    /// Whether its dead letters will go to other queues than with its old keys.
+    public var redirectsDeadLetters = false
+    /// The queues that it may reach, without those of tails; none for a file.
+    public private(set) var queues: [QueueBehaviour] = []
+    /// Those of them that can be full.
+    public private(set) var limits: [(queue: QueueInfo, capacity: QueueBehaviour.Capacity)] = []
+    /// Whether one of them may lose a message. If not, the properties of a message need not be looked at.
+    public private(set) var mayLose = false
+
+    var keys: [RoutingKey] { [key] + (blindCopy.map { [Array($0.utf8)] } ?? []) }
+
+    fileprivate mutating func reach(_ queues: [QueueBehaviour], _ plan: MovePlan) {
+        self.queues = queues
+        limits = queues.compactMap { queue in plan.capacity(of: queue).map { (queue.queue, $0) } }
+        mayLose = queues.contains { !$0.losses().isEmpty }
+    }
+}
+
+/// Decides for each message of a move whether it goes, and how it is addressed.
+///
+/// A message that goes to a queue keeps its routing key and reaches only that queue. The first way that is safe is taken:
+///
+/// 1. Its original exchange, if that provably leads to nothing else.
+/// 2. The default exchange, with the queue's name in `BCC`. The key must not name another queue, and the extra key must
+///    not change where a dead letter goes.
+/// 3. The default exchange, with the queue's name as the key. The message stays if its dead letter would then be dropped.
+public struct MoveRouter: Sendable {
+    public enum Decision: Sendable {
+        case goes(Placement)
+        case stays(StayReason)
+    }
+
+    /// All that a decision depends on.
+    private struct Address: Hashable {
+        var origins: [MessageFailure.Origin] = []
+        /// Nil if it is not known.
+        var exchange: ExactName?
+        var keys: [RoutingKey]
+    }
+
+    private static let maxRemembered = 1_000
+
+    public let plan: MovePlan
+    private var remembered: [Address: Decision] = [:]
+
+    public init(_ plan: MovePlan) { self.plan = plan }
+
+    public mutating func decide(_ message: ReadMessage) -> Decision {
+        let order = plan.order
+        guard order.selection.matches(message) else { return .stays(.unselected) }
+        if order.target != .nowhere, !order.keeps, !order.isRestore, !order.allowsConversion,
+            let other = OtherProtocol(of: message), !plan.protocols.contains(other)
+        {
+            return .stays(.otherProtocol)
+        }
+        guard let topology = plan.target else { return .goes(Placement(exchange: message.exchange, key: message.key)) }
+        var address = Address(exchange: message.exchange.exact, keys: message.keys)
+        if order.target == .origin {
+            guard let failure = message.failure else { return .stays(.noOrigin) }
+            address = Address(origins: failure.origins, exchange: failure.exchange?.exact, keys: failure.keys)
+        }
+        if let known = remembered[address] { return known }
+        if remembered.count == Self.maxRemembered { remembered.removeAll() }
+        let decision: Decision =
+            if case .exchange(let name) = order.target {
+                place(message.key, into: name, topology)
+            } else if let queue = plan.targetQueue ?? origin(of: address, topology) {
+                place(address, in: queue, topology)
+            } else {
+                .stays(.noOrigin)
+            }
+        remembered[address] = decision
+        return decision
+    }
+
+    /// The queue of a tail drops its copies, so it does not count as a place.
+    private func isTail(_ queue: ExactName) -> Bool { queue.wrappedValue.hasPrefix(TailOrder.queuePrefix) }
+
+    private func place(_ key: RoutingKey, into exchange: String, _ topology: VhostTopology) -> Decision {
+        let route = topology.route(from: exchange, keys: [key])
+        // The broker returns a message that reaches no queue, but not one that reaches only a tail.
+        let needsProof = route.queues.contains(where: isTail)
+        guard needsProof ? !route.certainQueues.allSatisfy(isTail) : !route.queues.isEmpty || !route.isComplete else {
+            return .stays(.unroutable)
+        }
+        var placement = Placement(exchange: exchange, key: key)
+        placement.reach(route.queues.filter { !isTail($0) }.compactMap(topology.behaviour(of:)), plan)
+        return .goes(placement)
+    }
+
+    /// The one queue that all origins of a message name.
+    private func origin(of address: Address, _ topology: VhostTopology) -> QueueBehaviour? {
+        let names = Set(
+            address.origins.map { origin -> ExactName? in
+                switch origin {
+                case .queue(let name, let vhost): vhost == nil || vhost === topology.vhost ? name.exact : nil
+                case .routed: onlyQueue(reachedBy: address, topology)
+                }
+            })
+        guard names.count == 1, let name = names.first ?? nil, name != plan.order.from.name.exact, !isTail(name),
+            let queue = topology.behaviour(of: name), queue.queue.type != "stream"
+        else { return nil }
+        return queue
+    }
+
+    private func onlyQueue(reachedBy address: Address, _ topology: VhostTopology) -> ExactName? {
+        // A binding key that is not UTF-8 cannot be read through the management API.
+        guard let exchange = address.exchange, let key = address.keys.first,
+            String(validating: key, as: UTF8.self) != nil
+        else { return nil }
+        let route = topology.route(from: exchange.wrappedValue, keys: [key])
+        let queues = route.queues.filter { !isTail($0) }
+        return route.isExact && queues.count == 1 ? queues[0] : nil
+    }
+
+    private func place(_ address: Address, in queue: QueueBehaviour, _ topology: VhostTopology) -> Decision {
+        let name = queue.queue.name
+        let byName = Array(name.utf8)
+        let viaDefault: Placement.Change = address.exchange ?? "" == "" ? .none : .exchange
+        let keepsKey = address.keys.first ?? byName == byName
+        var ways = [Placement(exchange: "", key: byName, change: keepsKey ? viaDefault : .key)]
+        if let key = address.keys.first {
+            if topology.route(from: "", keys: [key]).queues.isEmpty {
+                ways.insert(Placement(exchange: "", key: key, blindCopy: name, change: viaDefault), at: 0)
+            }
+            if let exchange = address.exchange?.wrappedValue, onlyQueue(reachedBy: address, topology) == name.exact,
+                topology.exchange(exchange)?.internal != true, exchange.amqpProblem == nil
+            {
+                ways.insert(Placement(exchange: exchange, key: key), at: 0)
+            }
+        }
+        let changes = ways.map { topology.deadLetterChange(in: name.exact, from: address.keys, to: $0.keys) }
+        guard let (way, change) = zip(ways, changes).min(by: { $0.1 < $1.1 }), change != .dropped else {
+            return .stays(.deadLetterRoute)
+        }
+        var placement = way
+        placement.redirectsDeadLetters = change != .none
+        placement.reach([queue], plan)
+        return .goes(placement)
+    }
+}
