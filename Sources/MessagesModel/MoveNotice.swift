@@ -109,6 +109,8 @@ public struct MoveNotice: Hashable, Sendable {
         let order = plan.order
         if order.remainder > 0 {
             destinations.append("and up to \(order.remainder.grouped) more, not read yet, each to its own origin")
+            let care = order.safetyCopies.map { "are first saved to a copy in \($0)" } ?? "may be lost"
+            details.append("Unread messages that their origin could drop \(care).")
         }
         if case .exchange(let exchange) = order.target, let topology = plan.target {
             let queues = topology.route(from: exchange, keys: nil).queues.lazy
@@ -118,10 +120,10 @@ public struct MoveNotice: Hashable, Sendable {
         }
         if let queue = plan.targetQueue {
             warn(of: queue.losses().map { (queue.queue.name, $0) }, order)
-            if queue.deadLettersByKey {
+            if plan.target?.nameMayRedirectDeadLetters(of: queue) == true {
                 warnings.append(
-                    "\(queue.queue.name) dead-letters by routing key. A message that cannot keep its key may later be "
-                        + "dead-lettered to other queues. It stays if its dead letter would reach none.")
+                    "\(queue.queue.name) dead-letters by routing key. A message that cannot keep its key will go to "
+                        + "other queues than before if it is dead-lettered.")
             }
         }
         details.append(

@@ -82,6 +82,20 @@ public final class VhostTopology: Sendable {
         return .none
     }
 
+    /// Whether a queue's name, as the routing key of a message or as an extra one, can lead its dead letter to other queues
+    /// than its own key would.
+    public func nameMayRedirectDeadLetters(of start: QueueBehaviour) -> Bool {
+        let key = Array(start.queue.name.utf8)
+        var (waiting, seen) = ([start], Set([start.queue.name.exact]))
+        while let queue = waiting.popLast() {
+            guard let (any, keys) = queue.deadLetterRoute(keys: nil), keys == nil else { continue }
+            let named = queue.deadLetterRoute(keys: [key])?.route.queues ?? []
+            if !any.isComplete || !any.isExact && !named.isEmpty && any.queues.count > 1 { return true }
+            waiting += any.queues.filter { seen.insert($0).inserted }.compactMap(behaviour(of:))
+        }
+        return false
+    }
+
     /// The queues and exchanges from which messages may reach some queues or exchanges, by bindings, as unroutable
     /// messages or as dead letters. These themselves are included.
     public func upstream(of names: [String], areQueues: Bool) -> (queues: Set<ExactName>, exchanges: Set<ExactName>) {

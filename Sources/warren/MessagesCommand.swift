@@ -178,7 +178,7 @@ struct MessagesCommand: ParsableCommand {
                     Main.standardError("warren: \(killed.interruption.visible)")
                 }
                 let tally: MoveTally
-                if order.target == .origin, !yes, LoginPrompt.isAvailable {
+                if order.target == .origin, yes || LoginPrompt.isAvailable {
                     tally = try await sendBack(order, by: target.mover, at: endpoint, place: place)
                 } else {
                     let plan = try await target.mover.plan(order, at: endpoint, to: destination)
@@ -219,7 +219,7 @@ struct MessagesCommand: ParsableCommand {
             }
         }
 
-        /// Holds the messages, so that the question can list where they will go.
+        /// Holds the messages first, because only they say where they will go, and so what may happen to them there.
         private func sendBack(
             _ order: MoveOrder, by mover: MessageMover, at endpoint: RemoteEndpoint, place: String
         ) async throws -> MoveTally {
@@ -230,9 +230,10 @@ struct MessagesCommand: ParsableCommand {
             let result = await Result {
                 var held: [ReadMessage] = []
                 while source.hold?.isReading == true {
-                    try await Task.sleep(for: .milliseconds(20))
                     held += try source.dequeue(atMost: .max)
+                    try await Task.sleep(for: .milliseconds(20))
                 }
+                held += try source.dequeue(atMost: .max)
                 let listed = order.listing(held, waiting: source.hold?.waiting ?? 0)
                 guard listed.count > 0, let holder = source as? any MessageMoving else { return MoveTally() }
                 try ask(try await MovePlan.read(listed, at: endpoint), place: place)

@@ -13,6 +13,7 @@ import pytest
 
 import rabbitmq_release
 from brokers import Broker, RabbitMQ, Warren
+from place import Place
 
 # For each test. Each round, sequence or minute that an option asks for adds a minute.
 LIMIT_MINUTES = 20
@@ -142,3 +143,15 @@ def new_rabbitmq():
     """Makes a RabbitMQ of the test's own from a release and options of rabbitmq.py. The test starts it."""
     with contextlib.ExitStack() as stack:
         yield lambda *options: stack.enter_context(RabbitMQ(*options))
+
+
+@pytest.fixture
+def new_place(binary, tmp_path):
+    """Makes a vhost on a broker, with a context for it."""
+    with contextlib.ExitStack() as stack:
+        yield lambda broker: stack.enter_context(contextlib.closing(Place(broker, binary, tmp_path)))
+
+
+@pytest.fixture
+def place(new_place, request, product):
+    return new_place(request.getfixturevalue(product))

@@ -2,7 +2,6 @@
 
 With `--rounds 10` there are 10,000 dead letters, and each command is killed ten times.
 """
-import contextlib
 import datetime
 import json
 import os
@@ -12,7 +11,6 @@ import signal
 import subprocess
 import sys
 import time
-import uuid
 
 import pika
 import pytest
@@ -23,82 +21,6 @@ from terminal import Console
 WINDOW = 1000
 ANNOUNCEMENT = "up to 1,000 messages may be duplicated"
 TYPES = ["classic", "quorum"]
-
-
-class Place:
-    """A vhost of its own on a broker, and a folder for the files of `warren`."""
-
-    def __init__(self, broker, binary, folder):
-        self.broker, self.binary, self.folder, self.vhost = broker, binary, folder, f"messages-{uuid.uuid4().hex[:8]}"
-        assert broker.api("PUT", f"vhosts/{self.vhost}", {})[0] < 300
-        assert broker.api("PUT", f"permissions/{self.vhost}/guest", dict.fromkeys(["configure", "write", "read"], ".*"))[0] < 300
-        self.uri = broker.uri(self.vhost)
-        self.connection = pika.BlockingConnection(pika.URLParameters(f"{self.uri}?heartbeat=0&socket_timeout=60&stack_timeout=60"))
-        self.channel = self.connection.channel()
-        self.environment = {"XDG_CONFIG_HOME": folder, "XDG_STATE_HOME": folder}
-        (folder / "warren").mkdir(exist_ok=True)
-        with open(folder / "warren/config.yaml", "a") as file:
-            file.write(("" if file.tell() else "contexts:\n") + f"  {self.vhost}: {{url: '{broker.url()}', vhost: {self.vhost}}}\n")
-
-    def close(self):
-        self.connection.close()
-        self.broker.api("DELETE", f"vhosts/{self.vhost}")
-
-    def declare(self, queue, kind, **arguments):
-        named = {"x-" + name.replace("_", "-"): value for name, value in arguments.items()}
-        self.channel.queue_declare(queue, durable=True, arguments={"x-queue-type": kind, **named})
-
-    def ready(self, queue):
-        return self.channel.queue_declare(queue, passive=True).method.message_count
-
-    def wait(self, queue, count):
-        eventually(lambda: self.ready(queue) == count, f"{count} ready in {queue}")
-
-    def read(self, queue, count, then):
-        """The properties of each message by its body, without the broker's counters. `then` settles them all."""
-        self.wait(queue, count)
-        found, channel = {}, self.connection.channel()
-        channel.basic_qos(prefetch_count=count)
-        for number, (_, properties, body) in enumerate(channel.consume(queue), 1):
-            for counter in "x-delivery-count", "x-acquired-count":
-                (properties.headers or {}).pop(counter, None)
-            found[body] = vars(properties)
-            if number == count:
-                break
-        channel.basic_cancel(channel.consumer_tags[0])
-        channel.basic_ack(0, multiple=True) if then == "ack" else channel.basic_nack(0, multiple=True, requeue=then == "requeue")
-        channel.queue_declare(queue, passive=True)
-        channel.close()
-        return found
-
-    def values(self, option, queue, count):
-        """Publishes or checks messages with headers of every type."""
-        return output(sys.executable, HERE.parent / "TestSupport/scripts/values.py", "--uri", self.uri, option, queue, "--count", count, seconds=600)
-
-    def command(self, *words):
-        return tethered([self.binary, "messages", *words, "--context", self.vhost], self.environment)
-
-    def messages(self, *words, before=()):
-        return run(*before, *self.command(*words), seconds=600)
-
-    def console(self, queue, **variables):
-        """A console in which the queue is open."""
-        console = Console(self.folder, "env", *(f"{name}={value}" for name, value in variables.items()), self.binary, "--context", self.vhost)
-        console.press("2")
-        console.expect(queue)
-        console.press(f":queues {queue}\r")
-        return console
-
-
-@pytest.fixture
-def new_place(binary, tmp_path):
-    with contextlib.ExitStack() as stack:
-        yield lambda broker: stack.enter_context(contextlib.closing(Place(broker, binary, tmp_path)))
-
-
-@pytest.fixture
-def place(new_place, request, product):
-    return new_place(request.getfixturevalue(product))
 
 
 def on_every_broker(test):
@@ -148,7 +70,10 @@ def test_dead_letters_of_three_causes_are_sent_back_dropped_and_saved_by_keys(pl
         console.press("q")
         assert console.status() == 0
 
-    assert place.read("orders", counts["orders"], then="ack") == of("orders")
+    sent_back = place.read("orders", counts["orders"], then="ack")
+    for properties in sent_back.values():
+        properties["headers"].update(properties["headers"].pop("x-previous-deaths"))
+    assert sent_back == of("orders")
     assert place.read("letters", counts["audit"], then="ack") == of("audit")
     assert set(output("jq", "-r", '.headers | from_entries | .["x-first-death-reason"]', file).split()) == {"maxlen"}
     assert place.messages("restore", file, "--yes").returncode == 0
@@ -156,12 +81,15 @@ def test_dead_letters_of_three_causes_are_sent_back_dropped_and_saved_by_keys(pl
 
 
 @on_every_broker
-def test_a_queue_with_a_delivery_limit_of_one_is_read_only_after_its_name_is_typed(place, release):
+def test_without_a_copy_a_queue_with_a_delivery_limit_of_one_is_read_only_after_its_name_is_typed(place, release):
+    config = place.folder / "warren/config.yaml"
+    config.write_text(config.read_text().replace("{url:", "{copies: false, url:"))
     place.declare("fragile", "quorum", delivery_limit=1)
     place.channel.basic_publish("", "fragile", b"one", pika.BasicProperties(delivery_mode=2))
     place.wait("fragile", 1)
     refused = place.messages("save", "fragile", place.folder / "file")
-    assert refused.returncode == 1 and "after 1 a message is dropped" in refused.stderr
+    assert refused.returncode == 1 and "the delivery limit of 1 is then dropped" in refused.stderr
+    assert "No copy is kept" in refused.stderr
     with place.console("fragile") as console:
         for is_typed in False, False, True:
             console.press("m", "\r", "\r")
