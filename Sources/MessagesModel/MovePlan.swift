@@ -121,14 +121,15 @@ public struct MovePlan: Sendable {
 
     /// Otherwise only those messages must be decoded that have `expiration` or `CC`, or one of these texts in their properties.
     public var notableTexts: [String] {
-        OtherProtocol.markers.map(\.text) + (source?.deliveryLimit == nil ? [] : ["x-delivery-count"])
+        OtherProtocol.markers.map(\.text)
+            + (source?.deliveryLimit == nil ? [] : ["x-delivery-count", "x-acquired-count"])
     }
 
     /// How the source could lose a message that it has just delivered. With `isHeld` the message stays unacknowledged until
     /// the end; otherwise it is put back only if the move fails.
     public func losses(returning message: ReadMessage, isHeld: Bool) -> [Hazard] {
         // The short way for most messages of a plain move.
-        if !isHeld, survivesFirstReturn, message.deliveryCount == 0 { return [] }
+        if !isHeld, survivesFirstReturn, message.counts == (0, 0) { return [] }
         return source?.losses(returning: message.facts, heldSince: isHeld ? message.receivedAt / 1_000 : nil) ?? []
     }
 
@@ -157,12 +158,15 @@ extension ReadMessage {
         return [key] + more.compactMap(\.bytes)
     }
 
-    var deliveryCount: Int { properties.headers?["x-delivery-count"]?.integer.map(Int.init) ?? 0 }
+    var counts: (delivery: Int, acquired: Int) {
+        func count(_ header: String) -> Int { properties.headers?[header]?.integer.map(Int.init) ?? 0 }
+        return (count("x-delivery-count"), count("x-acquired-count"))
+    }
 
     var facts: QueueBehaviour.Message {
         var facts = QueueBehaviour.Message(keys: keys)
         let deaths = deaths
-        facts.deliveryCount = deliveryCount
+        (facts.deliveryCount, facts.acquiredCount) = counts
         facts.ttl = properties.expiration.flatMap(Int.init).map { max(0, $0) }
         // A time in the future comes from a wrong clock, or is not the time of publishing.
         let times = [properties.timestamp.flatMap { FieldValue.timestamp($0).seconds }, deaths.first?.time]

@@ -10,8 +10,10 @@ public struct QueueBehaviour: Sendable {
     public struct Message: Sendable {
         /// Its routing key and the keys in `CC` and `BCC`; nil if they are not known.
         public var keys: [RoutingKey]?
-        /// How often it has been returned (`x-delivery-count`); nil if that is not known.
+        /// Its failed deliveries (`x-delivery-count`); nil if they are not known.
         public var deliveryCount: Int?
+        /// All of its returns, as RabbitMQ 4.3 reports them (`x-acquired-count`).
+        public var acquiredCount = 0
         /// Its own TTL (`expiration`), in milliseconds.
         public var ttl: Int?
         /// A time at which it was not yet in its queue, in seconds since 1970.
@@ -126,7 +128,9 @@ public struct QueueBehaviour: Sendable {
         if let (limit, counting) = deliveryLimit {
             // Under the default limit of RabbitMQ 4.3 a message is hardly ever one lost connection from its end.
             let isLikely = counting != .lostConnections || limit < Self.defaultDeliveryLimit
-            if message.deliveryCount.map({ $0 >= limit }) ?? isLikely { found.append(.deliveryLimit(limit, counting)) }
+            // findings/upgrade-hides-delivery-count.sh
+            let count = message.deliveryCount.map { counting == .lostConnections ? $0 : max($0, message.acquiredCount) }
+            if count.map({ $0 >= limit }) ?? isLikely { found.append(.deliveryLimit(limit, counting)) }
         }
         guard let since else { return found }
         if let ttl = ttl(of: message) {

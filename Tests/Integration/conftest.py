@@ -1,10 +1,12 @@
 """The options, a fixture for each kind of broker, and the time limit of a test."""
 import collections
 import contextlib
+import fcntl
 import os
 import random
 import signal
 import socketserver
+import sys
 import threading
 import xmlrpc.client
 import xmlrpc.server
@@ -12,7 +14,7 @@ import xmlrpc.server
 import pytest
 
 import rabbitmq_release
-from brokers import Broker, RabbitMQ, Warren
+from brokers import HERE, Broker, RabbitMQ, Warren, output
 from place import Place
 
 # For each test. Each round, sequence or minute that an option asks for adds a minute.
@@ -155,3 +157,18 @@ def new_place(binary, tmp_path):
 @pytest.fixture
 def place(new_place, request, product):
     return new_place(request.getfixturevalue(product))
+
+
+@pytest.fixture(scope="session")
+def other_clients():
+    """Installs requirements-long.txt into .build once, and makes its packages importable."""
+    requirements, folder = HERE / "requirements-long.txt", HERE.parents[1] / ".build/python-long"
+    folder.mkdir(parents=True, exist_ok=True)
+    with open(folder / "installed", "a+") as installed:
+        fcntl.flock(installed, fcntl.LOCK_EX)
+        installed.seek(0)
+        if installed.read() != requirements.read_text():
+            output(sys.executable, "-m", "pip", "install", "--quiet", "--upgrade", "--target", folder, "-r", requirements, seconds=900)
+            installed.truncate(0)
+            installed.write(requirements.read_text())
+    sys.path.append(str(folder))

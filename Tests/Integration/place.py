@@ -1,3 +1,4 @@
+import json
 import sys
 import uuid
 
@@ -19,8 +20,14 @@ class Place:
         self.channel = self.connection.channel()
         self.environment = {"XDG_CONFIG_HOME": folder, "XDG_STATE_HOME": folder}
         (folder / "warren").mkdir(exist_ok=True)
-        with open(folder / "warren/config.yaml", "a") as file:
-            file.write(("" if file.tell() else "contexts:\n") + f"  {self.vhost}: {{url: '{broker.url()}', vhost: {self.vhost}}}\n")
+        self.configure(url=broker.url(), vhost=self.vhost)
+
+    def configure(self, **settings):
+        """Changes the context, which has the name of the vhost."""
+        file = self.folder / "warren/config.yaml"
+        config = json.loads(file.read_text()) if file.exists() else {"contexts": {}}
+        config["contexts"].setdefault(self.vhost, {}).update(settings)
+        file.write_text(json.dumps(config))
 
     def close(self):
         self.connection.close()

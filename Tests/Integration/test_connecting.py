@@ -11,7 +11,7 @@ import termios
 
 import pytest
 
-from brokers import HERE, eventually, output, run
+from brokers import HERE, eventually, free_port, output, run, tethered
 from terminal import Console
 from tls.certificates import Certificates
 
@@ -39,11 +39,6 @@ def broker(new_warren, tmp_path):
     broker.port = broker.ports["http"][0]
     broker.address = f"localhost:{broker.port}"
     return broker
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
 
 
 def listens(port):
@@ -274,6 +269,36 @@ def test_a_tunnel_opens_locked_and_is_started_again(broker, binary, tmp_path):
         os.kill(tunnel.pids()[0], signal.SIGKILL)
         console.expect("The tunnel is open again")
         assert len(tunnel.pids()) == 2 and listens(tunnel.port) and b"\x1b]0;noise" not in console.written
+
+
+def test_nothing_is_sent_to_another_broker_that_takes_the_port_of_a_dead_tunnel(broker, new_warren, binary, tmp_path):
+    tunnel, other = Tunnel(broker, tmp_path), new_warren("--ephemeral").start()
+    other.api("PUT", "queues/%2F/elsewhere", {"durable": True})
+    with Console(tmp_path, binary, "--context", "far") as console:
+        console.expect("orders")
+        os.kill(tunnel.pids()[0], signal.SIGKILL)
+        eventually(tunnel.has_ended, "the end of the tunnel")
+        forward = [sys.executable, tmp_path / "forward.py", tunnel.port, other.ports["http"][0], tmp_path / "other"]
+        with subprocess.Popen(tethered(forward), stdout=subprocess.DEVNULL) as intruder:
+            try:
+                console.expect("is taken")
+                # Two more polls, and one by hand.
+                console.press("r", wait=4)
+            finally:
+                intruder.kill()
+        assert b"elsewhere" not in console.written
+
+
+def test_a_recording_probes_a_locked_broker_only_once_it_is_unlocked_and_logs_that(broker, binary, tmp_path):
+    configure(tmp_path, production={"url": broker.url(), "locked": True})
+    record = [binary, "record", tmp_path / "incident.gz", "--context", "production", "--probe"]
+    probes = lambda: [queue for queue in broker.api("GET", "queues")[1] if "probe" in queue["name"]]
+    refused = run(*record)
+    assert refused.returncode != 0 and "--unlock production" in refused.stderr and not probes()
+    with subprocess.Popen(tethered([*record, "--unlock", "production"]), stdout=subprocess.DEVNULL) as recording:
+        eventually(probes, "the queue of the probe")
+        recording.terminate()
+    assert "probe" in (tmp_path / "warren/actions.jsonl").read_text()
 
 
 def test_a_proxy_opens_locked(binary, tmp_path):

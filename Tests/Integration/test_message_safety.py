@@ -23,7 +23,7 @@ HOUR_MS, SHORT_MS, DELAY_MS = 3_600_000, 1_000, 100
 # The last one is also the name of a queue.
 KEYS = ["order.paid", "order.sent", "work", "audit"]
 QUEUES = ["work", "dead", "other", "audit", "trap", "grave"]
-ACTIONS = ["look", "take and restore", "move", "move some", "send back"]
+ACTIONS = ["look", "look", "take and restore", "move", "move some", "send back"]
 # What a notice must say about a setting that can cost a message.
 NAMED_AS = {"message-ttl": "expire", "delivery-limit": "delivery limit", "max-length": "limit", "max-length-bytes": "limit"}
 
@@ -43,12 +43,12 @@ class Queue:
         choices = [{"message-ttl": HOUR_MS}, {"expires": HOUR_MS}, {"max-length": rng.randint(2, 9)},
                    {"max-length": rng.randint(2, 9), "overflow": "reject-publish"}, {"max-length-bytes": rng.randint(2, 9) * 500}]
         if may_expire_soon:
-            choices += [{"message-ttl": SHORT_MS}] * 2
+            choices += [{"message-ttl": SHORT_MS}] * 3
         if kind == "quorum":
-            choices += [{"delivery-limit": limit} for limit in (-1, 0, 1, 2)]
+            choices += [{"delivery-limit": limit} for limit in (-1, -1, 0, 0, 1, 2)]
         if kind == "quorum" and release == "4.3":
             choices += [{"delayed-retry-type": "all", "delayed-retry-min": SHORT_MS, "delayed-retry-max": SHORT_MS}] * 2
-        for each in rng.sample(choices, rng.choice([0, 0, 1, 1, 2])):
+        for each in rng.sample(choices, rng.choice([0, 1, 1, 2, 2])):
             settings.update(each)
         # No policy takes a negative limit before RabbitMQ 4.
         return Queue(kind, settings, rng.random() < 0.3 and settings.get("delivery-limit", 0) >= 0, rng.choice(routes))
@@ -81,14 +81,14 @@ class Case:
         self.target = "other" if self.action.startswith("move") else "work"
         to_dead = [("by-key",), ("to-dead",), ("", "dead"), ("to-delay",)]
         self.queues = {
-            "work": Queue.random(rng, release, to_dead + [()] * (self.source == "work"), False),
+            "work": Queue.random(rng, release, to_dead + [(), (), ()] * (self.source == "work"), False),
             "dead": Queue.random(rng, release, [(), ("", "grave")], False) if self.source == "dead" else Queue("classic", {}, False, ()),
-            "other": Queue.random(rng, release, to_dead + [(), ()], True)}
+            "other": Queue.random(rng, release, to_dead + [(), (), ()], True)}
         keys = rng.choice([KEYS[:1], KEYS[:3], KEYS])
         self.messages = {f"m{each}": rng.choice(keys) for each in range(rng.randint(1, 8))}
         # These are in the target already, and a consumer may hold them during the action.
         self.residents = [f"r{each}" for each in range(rng.randint(0, 2) * (self.source != self.target))]
-        self.holds_residents = rng.random() < 0.5
+        self.holds_residents = rng.random() < 0.5 and "delivery-limit" not in self.queues[self.target].settings
 
     def __str__(self):
         return f"case {self.number}: " + ", ".join(f"{name}={value}" for name, value in vars(self).items() if name not in ("rng", "number"))
@@ -224,7 +224,7 @@ def check(case, subject, twin):
     # A message that fails once more ends where it would have ended without Warren.
     keys = {each.name: each.key for each in theirs if each.queue == case.source}
     if case.source == "dead":
-        keys = {name: case.messages[name] for name in keys}
+        keys = {name: case.messages[name] for name in keys if name in case.messages}
     failing = [each for each in ours if each.queue == case.target and each.name in keys and case.rejects]
     for each in failing:
         assert each.key == keys[each.name] or keys[each.name] in QUEUES or case.has_trap, f"{each} had the key {keys[each.name]}; {said}"

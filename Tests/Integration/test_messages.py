@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import signal
 import subprocess
 import sys
@@ -16,6 +17,7 @@ import pika
 import pytest
 
 from brokers import HERE, eventually, output, run, tethered
+from place import Place
 from terminal import Console
 
 WINDOW = 1000
@@ -82,8 +84,7 @@ def test_dead_letters_of_three_causes_are_sent_back_dropped_and_saved_by_keys(pl
 
 @on_every_broker
 def test_without_a_copy_a_queue_with_a_delivery_limit_of_one_is_read_only_after_its_name_is_typed(place, release):
-    config = place.folder / "warren/config.yaml"
-    config.write_text(config.read_text().replace("{url:", "{copies: false, url:"))
+    place.configure(copies=False)
     place.declare("fragile", "quorum", delivery_limit=1)
     place.channel.basic_publish("", "fragile", b"one", pika.BasicProperties(delivery_mode=2))
     place.wait("fragile", 1)
@@ -102,6 +103,73 @@ def test_without_a_copy_a_queue_with_a_delivery_limit_of_one_is_read_only_after_
     headers = place.channel.basic_get("fragile", auto_ack=True)[1].headers
     assert headers.get("x-acquired-count", headers.get("x-delivery-count")) == 1
     assert release != "4.3" or "x-delivery-count" not in headers
+
+
+def test_a_script_sends_the_errors_of_frameworks_back_after_a_question_that_lists_the_destinations(new_place, warren):
+    place = new_place(warren)
+    for queue in "error", "Sales", "Billing":
+        place.declare(queue, "classic")
+    place.channel.queue_bind("Billing", "amq.topic", "invoice.*")
+    for headers in [{"NServiceBus.FailedQ": "Sales"}, {"rbs2-source-queue": "Sales"}, {"NServiceBus.FailedQ": "Gone"},
+                    {"MT-Fault-InputAddress": f"rabbitmq://mq/{place.vhost}/Sales"},
+                    {"x-original-exchange": "amq.topic", "x-original-routingKey": "invoice.due"}]:
+        place.channel.basic_publish("", "error", "", pika.BasicProperties(headers=headers))
+    place.wait("error", 5)
+    for answer, left in ("n", 5), ("y", 1):
+        with Console(place.folder, *place.command("move", "error", "--to-origin")) as console:
+            for line in "3 to Sales", "1 to Billing", "1 stays":
+                console.read_until(line)
+            console.answer("Go on?", answer)
+            assert console.status() == 1
+        place.wait("error", left)
+    assert place.ready("Sales") == 3 and place.channel.basic_get("Billing")[0].routing_key == "invoice.due"
+
+
+def test_a_queue_with_unacknowledged_messages_is_not_empty(new_place, warren):
+    place = new_place(warren)
+    place.declare("jobs", "classic")
+    place.channel.basic_publish("", "jobs", "held")
+    eventually(lambda: place.channel.basic_get("jobs")[0], "the message")
+    with place.console("jobs") as console:
+        console.press("\x04")
+        console.expect("only if it is empty")
+        console.press("\t", "\t", " ")
+        console.expect("[x]")
+        console.press("y")
+        console.expect("1 unacknowledged")
+    assert place.broker.api("GET", f"queues/{place.vhost}/jobs")[0] == 200
+
+
+def test_a_move_whose_broker_is_killed_announces_every_duplicate(new_warren, binary, tmp_path):
+    """The broker forgets the acknowledgements that had not reached its disk, however long ago they were sent."""
+    broker, count = new_warren().start(), 6_000
+    place = Place(broker, binary, tmp_path)
+    place.declare("source", "quorum")
+    place.declare("target", "classic")
+    place.values("--fill", "source", count)
+    with subprocess.Popen(place.command("move", "source", "--to", "target", "--yes"), stdout=subprocess.PIPE, text=True) as move:
+        eventually(lambda: place.ready("target") >= 2 * WINDOW, "progress")
+        broker.kill()
+        said = re.search(r"up to ([\d,]+) may be duplicated", move.communicate()[0])
+    channel = pika.BlockingConnection(pika.URLParameters(broker.start().uri(place.vhost))).channel()
+    found = sum(channel.queue_declare(queue, passive=True).method.message_count for queue in ("source", "target"))
+    assert 0 <= found - count <= (int(said[1].replace(",", "")) if said else 0)
+
+
+def test_a_read_only_console_removes_no_copy(new_place, warren):
+    place = new_place(warren)
+    place.declare("orders", "classic")
+    place.channel.basic_publish("", "orders", "the only one")
+    place.wait("orders", 1)
+    copy = place.folder / f"warren/copies/{place.vhost}/orders.jsonl"
+    copy.parent.mkdir(parents=True)
+    assert place.messages("save", "orders", copy, "--take", "--yes").returncode == 0
+    with Console(place.folder, place.binary, "--context", place.vhost, "--read-only") as console:
+        console.expect("orders")
+        console.press("2", "U")
+        console.expect("Copies", "orders")
+        assert "Remove copy?" not in console.press("\r", "j", "\r", "y")
+    assert copy.exists()
 
 
 def test_a_message_is_edited_in_the_users_editor_and_keeps_its_headers(new_place, warren):

@@ -44,6 +44,17 @@ struct QueueBehaviourTests {
             queue.losses(returning: message(deliveries: 20), heldSince: nil) == [.deliveryLimit(20, .lostConnections)])
     }
 
+    @Test(
+        "beside a member on 4.2, a 4.3 node reports the returns that count as x-acquired-count",
+        arguments: ["4.2.5", "4.3.6"])
+    func acquired(other: String) throws {
+        let json = #"[{"name": "a", "rabbitmq_version": "\#(other)"}]"#
+        var (queue, message) = (Given.queue("q", "quorum"), message(deliveries: 0))
+        (queue.members, message.acquiredCount) = (["a"], 20)
+        let nodes = try JSONDecoder().decode([NodeInfo].self, from: Data(json.utf8))
+        #expect(behaviour(queue, nodes: nodes).losses(returning: message, heldSince: nil).isEmpty == (other == "4.3.6"))
+    }
+
     @Test("through a 4.3 node a return counts while a member runs 4.2 or is down, but not because of another node")
     func mixedCluster() throws {
         // Trimmed answers of 4.3.6, 4.2.5 and 3.13.7, and of a node that is down.
