@@ -315,11 +315,12 @@ final class MoveRun: @unchecked Sendable {
             ? message.properties.headers?.pairs.filter { ReadMessage.isDeathHeader($0.name) } : nil
         if let deaths, !deaths.isEmpty { added[MoveOrder.previousDeathsHeader] = .table(FieldTable(deaths)) }
         let change = added.isEmpty ? HeaderChange.forRepublishing : HeaderChange.forSendingBack
-        if let queue = placement.blindCopy { added["BCC"] = .array([.string(queue)]) }
+        let keys = placement.blindCopies
+        if !keys.isEmpty { added["BCC"] = .array(keys.map(FieldValue.bytes)) }
         properties.reset()
         try ContentHeader.rewriteProperties(of: header, into: &properties, adding: added, change)
-        // The name with its length, then the type and the length of the array and of the string.
-        return placement.blindCopy.map { 4 + 2 * 5 + $0.utf8.count } ?? 0
+        // The name with its length, then the type and the length of the array and of each string.
+        return keys.isEmpty ? 0 : keys.reduce(4 + 5) { $0 + 5 + $1.count }
     }
 
     /// By which a returned message is known. Only an exchange may return some messages and take others.

@@ -14,7 +14,7 @@ final class QueueHold: MessageSource, MessageMoving {
     private struct Contents {
         var fresh: [ReadMessage] = []
         var tags: Set<UInt64> = []
-        var (received, bytes, largest) = (0, 0, 1)
+        var (received, unseen, bytes, largest) = (0, 0, 0, 1)
         var status = HoldStatus()
         /// Why the messages are no longer held.
         var failure: String?
@@ -79,6 +79,7 @@ final class QueueHold: MessageSource, MessageMoving {
         contents.withLock { contents in
             var status = contents.status
             (status.held, status.isReading) = (contents.tags.count, status.isReading || !contents.fresh.isEmpty)
+            status.waiting += contents.unseen
             return status
         }
     }
@@ -94,7 +95,7 @@ final class QueueHold: MessageSource, MessageMoving {
         safety.add(delivery, whenReturned: plan.losses(returning: message, isHeld: true))
         contents.withLock { contents in
             // Bodies that are much larger than the earlier ones can fill the room within a round. The rest of it is held unseen.
-            if contents.bytes < HoldStatus.maxBytes { contents.fresh.append(message) }
+            if contents.bytes < HoldStatus.maxBytes { contents.fresh.append(message) } else { contents.unseen += 1 }
             contents.tags.insert(delivery.tag)
             contents.received += 1
             contents.bytes += message.size
@@ -180,6 +181,7 @@ final class QueueHold: MessageSource, MessageMoving {
         } catch {
             restTally.problem = error.message
         }
+        restTally.beyondLimit += min(contents.withLock { $0.unseen }, max(0, order.remainder - restTally.seen))
         return tally.followed(by: restTally)
     }
 

@@ -108,10 +108,10 @@ final class SafetyCopy: Sendable {
         var after = try await channel.count(queue.name)
         guard let before else { return }
         var report = ReturnReport(returned: count, readyBefore: before.ready, time: Int(Date().timeIntervalSince1970))
-        if before.consumers == 0, !hazards.allSatisfy({ $0.isSurvived(after: report) }) {
+        if !hazards.allSatisfy({ $0.isSurvived(after: report) }) {
             // A quorum queue may answer before it has handled the return. The count must also last, or a publisher has
             // made up for a dropped message.
-            let (deadline, restored) = (ContinuousClock.now + Self.patience, (before.ready + count, 0))
+            let (deadline, restored) = (ContinuousClock.now + Self.patience, (before.ready + count, before.consumers))
             while !report.isCountRestored, .now < deadline {
                 let wasRestored = after == restored
                 await Self.pause()

@@ -121,7 +121,7 @@ public struct HoldStatus: Hashable, Sendable {
 
     /// Messages that are held now.
     public var held = 0
-    /// Messages that were ready in the queue when it was last asked.
+    /// Messages that were ready in the queue when it was last asked, and those that are held but did not fit into ``maxBytes``.
     public var waiting = 0
     /// Whether more are being read.
     public var isReading = true

@@ -13,10 +13,13 @@ public struct MoveNotice: Hashable, Sendable {
     public private(set) var risksLoss = false
     /// Whether a warning is about messages that a safety copy protects.
     public private(set) var foreseesCopy = false
+    /// Whether a warning says that the target may drop messages.
+    private(set) var warnsOfTarget = false
 
     public init(_ plan: MovePlan) {
         let order = plan.order
         warnings = plan.restoreWarnings
+        if plan.restoresWithoutDeadLetterRoute { warnings.append(Self.withoutDeadLetterRoute("Some messages")) }
         if let source = plan.source, order.source == .queue || order.remainder > 0 { describe(source, order) }
         if order.publishes {
             if !order.listed.isEmpty { describeListed(plan) }
@@ -64,17 +67,32 @@ public struct MoveNotice: Hashable, Sendable {
     // MARK: The target
 
     private mutating func warn(of losses: some Sequence<(queue: String, hazard: Hazard)>, _ order: MoveOrder) {
+        var found: [(hazard: Hazard, queues: Set<ExactName>)] = []
         for (queue, hazard) in losses {
-            let sentence = hazard.sentence(whenAddedTo: queue)
-            if !warnings.contains(sentence) { warnings.append(sentence) }
+            if let known = found.firstIndex(where: { $0.hazard == hazard }) {
+                found[known].queues.insert(queue.exact)
+            } else {
+                found.append((hazard, [queue.exact]))
+            }
+        }
+        for (hazard, queues) in found {
+            let more = queues.count > 1 ? " The same goes for \((queues.count - 1).counting("other queue"))." : ""
+            warnings.append(hazard.sentence(whenAddedTo: queues.min()?.wrappedValue ?? "") + more)
+            warnsOfTarget = true
             if !order.keeps, !order.isRestore { foreseesCopy = true }
         }
+    }
+
+    private static func withoutDeadLetterRoute(_ subject: String) -> String {
+        "\(subject) will get the name of the queue as the routing key. The queue's dead-letter exchange has no route for "
+            + "that key, so a rejection would drop such a message."
     }
 
     private mutating func describeListed(_ plan: MovePlan) {
         var router = MoveRouter(plan)
         var (counts, staying): ([ExactName: Int], [StayReason: Int]) = ([:], [:])
-        var (newExchange, newKey, redirected) = (0, 0, 0)
+        var (newExchange, newKey, redirected, dropped) = (0, 0, 0, 0)
+        var losses: [(queue: String, hazard: Hazard)] = []
         for message in plan.order.listed {
             switch router.decide(message) {
             case .stays(let reason): staying[reason, default: 0] += 1
@@ -83,11 +101,17 @@ public struct MoveNotice: Hashable, Sendable {
                 counts[name.exact, default: 0] += 1
                 if placement.change == .exchange { newExchange += 1 }
                 if placement.change == .key { newKey += 1 }
-                if placement.redirectsDeadLetters { redirected += 1 }
+                if placement.deadLetters == .dropped {
+                    dropped += 1
+                } else if placement.deadLetters != .none {
+                    redirected += 1
+                }
                 let subject = placement.queues.count == 1 ? name : "a queue at the target"
-                warn(of: plan.losses(of: message, at: placement).map { (subject, $0) }, plan.order)
+                losses += plan.losses(of: message, at: placement).map { (subject, $0) }
             }
         }
+        warn(of: losses, plan.order)
+        if dropped > 0 { warnings.append(Self.withoutDeadLetterRoute(dropped.counting("message"))) }
         if plan.order.target == .origin { destinations = Self.destinations(counts) }
         warnings += StayReason.allCases.compactMap { reason in staying[reason].map { reason.clause(count: $0) + "." } }
         if redirected > 0 {
@@ -109,7 +133,7 @@ public struct MoveNotice: Hashable, Sendable {
         let order = plan.order
         if order.remainder > 0 {
             destinations.append("and up to \(order.remainder.grouped) more, not read yet, each to its own origin")
-            let care = order.safetyCopies.map { "are first saved to a copy in \($0)" } ?? "may be lost"
+            let care = order.safetyCopies.map { "are first saved to a copy in \($0)" } ?? "stay"
             details.append("Unread messages that their origin could drop \(care).")
         }
         if case .exchange(let exchange) = order.target, let topology = plan.target {
@@ -150,6 +174,9 @@ extension StayReason {
         case .unroutable: stay + "no queue takes \(them) at the target"
         case .noOrigin: stay + "\(their) headers do not name exactly one other queue that exists"
         case .deadLetterRoute: stay + "\(their) routing key would change, and a rejection would then drop \(them)"
+        case .unannouncedRisk:
+            stay
+                + "the target could drop \(them) and no copy is kept; the message browser says why, and can move \(them)"
         case .otherProtocol:
             stay + "AMQP 1.0 or MQTT fields would be lost; use the message browser, or --allow-conversion"
         }

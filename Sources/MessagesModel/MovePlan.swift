@@ -17,6 +17,13 @@ public struct MovePlan: Sendable {
     private var survivesFirstReturn = true
     /// What is known of the file of a restore.
     private(set) var restoreWarnings: [String] = []
+    /// Whether one of the first messages of that file can keep neither its routing key nor its dead-letter route.
+    private(set) var restoresWithoutDeadLetterRoute = false
+    /// Whether a message that the target could drop must stay, because there is neither a copy nor a warning.
+    private(set) var avoidsRisks = false
+
+    /// So many messages of a file are looked at before its restore.
+    private static let sampledLines = 200
 
     /// Reads the source and the target of an order. `other` is the target's broker and vhost, if these are not the source's.
     ///
@@ -42,6 +49,12 @@ public struct MovePlan: Sendable {
         }
         if case .file(let file) = order.source {
             restoreWarnings = RestoreNotes.warnings(about: file, order, on: endpoint.address)
+            var router = MoveRouter(self)
+            restoresWithoutDeadLetterRoute =
+                targetQueue?.hasDeadLetterExchange == true
+                && file.firstMessages(Self.sampledLines).contains {
+                    if case .stays(.deadLetterRoute) = router.decide($0) { true } else { false }
+                }
             return
         }
         let known = isAway ? nil : target
@@ -61,6 +74,7 @@ public struct MovePlan: Sendable {
         var undelivered = QueueBehaviour.Message()
         undelivered.deliveryCount = 0
         survivesFirstReturn = source?.hazards(returning: undelivered, heldSince: nil).isEmpty != false
+        avoidsRisks = order.publishes && order.safetyCopies == nil && !MoveNotice(self).warnsOfTarget
     }
 
     private func checkTarget() throws(EndpointError) {
@@ -113,15 +127,15 @@ public struct MovePlan: Sendable {
         guard let target else { return false }
         if case .exchange(let name) = order.target {
             return target.route(from: name, keys: nil).queues.contains {
-                target.behaviour(of: $0)?.losses().isEmpty == false
+                target.behaviour(of: $0)?.hasHazardsWhenAdded == true
             }
         }
-        return targetQueue?.losses().isEmpty == false
+        return targetQueue?.hasHazardsWhenAdded == true
     }
 
     /// Otherwise only those messages must be decoded that have `expiration` or `CC`, or one of these texts in their properties.
     public var notableTexts: [String] {
-        OtherProtocol.markers.map(\.text)
+        OtherProtocol.markers.map(\.text) + ["CC-moved"]
             + (source?.deliveryLimit == nil ? [] : ["x-delivery-count", "x-acquired-count"])
     }
 
@@ -152,9 +166,11 @@ public struct MovePlan: Sendable {
 }
 
 extension ReadMessage {
-    /// Its routing key and the keys in its `CC` header.
+    /// Its routing key and the keys in its `CC` header, which an earlier move or save has renamed.
     var keys: [RoutingKey] {
-        guard case .array(let more)? = properties.headers?["CC"] else { return [key] }
+        guard case .array(let more)? = properties.headers?["CC"] ?? properties.headers?["CC-moved"] else {
+            return [key]
+        }
         return [key] + more.compactMap(\.bytes)
     }
 

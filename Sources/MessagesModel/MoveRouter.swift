@@ -12,6 +12,8 @@ public enum StayReason: CaseIterable, Sendable {
     case noOrigin
     /// It cannot keep its routing key, and with the new key its dead letter would be dropped.
     case deadLetterRoute
+    /// The target could drop it, the user was not warned of that, and no copy is kept.
+    case unannouncedRisk
     /// It was published over another protocol, and the user was not told which fields it would lose.
     case otherProtocol
 }
@@ -29,11 +31,12 @@ public struct Placement: Sendable {
 
     public let exchange: String
     public let key: RoutingKey
-    /// The queue to name in the header `BCC` (RabbitMQ, "Sender-selected Distribution").
-    public var blindCopy: String?
+    /// The keys for the header `BCC` (RabbitMQ, "Sender-selected Distribution"): those that it had in `CC`, and perhaps
+    /// the name of its queue.
+    public var blindCopies: [RoutingKey] = []
     public var change = Change.none
-    /// Whether its dead letters will go to other queues than with its old keys.
-    public var redirectsDeadLetters = false
+    /// Where its dead letter would go, compared with its old keys.
+    var deadLetters = VhostTopology.DeadLetterChange.none
     /// The queues that it may reach, without those of tails; none for a file.
     public private(set) var queues: [QueueBehaviour] = []
     /// Those of them that can be full.
@@ -41,12 +44,12 @@ public struct Placement: Sendable {
     /// Whether one of them may lose a message. If not, the properties of a message need not be looked at.
     public private(set) var mayLose = false
 
-    var keys: [RoutingKey] { [key] + (blindCopy.map { [Array($0.utf8)] } ?? []) }
+    var keys: [RoutingKey] { [key] + blindCopies }
 
     fileprivate mutating func reach(_ queues: [QueueBehaviour], _ plan: MovePlan) {
         self.queues = queues
         limits = queues.compactMap { queue in plan.capacity(of: queue).map { (queue.queue, $0) } }
-        mayLose = queues.contains { !$0.losses().isEmpty }
+        mayLose = queues.contains(where: \.hasHazardsWhenAdded)
     }
 }
 
@@ -57,7 +60,11 @@ public struct Placement: Sendable {
 /// 1. Its original exchange, if that provably leads to nothing else.
 /// 2. The default exchange, with the queue's name in `BCC`. The key must not name another queue, and the extra key must
 ///    not change where a dead letter goes.
-/// 3. The default exchange, with the queue's name as the key. The message stays if its dead letter would then be dropped.
+/// 3. The default exchange, with the queue's name as the key. The message stays if its dead letter would then be dropped,
+///    unless the user was warned of that.
+///
+/// Only an administrator can read permissions, and another user may not be allowed to write to the original exchange. For
+/// such a user the second way comes first.
 public struct MoveRouter: Sendable {
     public enum Decision: Sendable {
         case goes(Placement)
@@ -80,6 +87,12 @@ public struct MoveRouter: Sendable {
     public init(_ plan: MovePlan) { self.plan = plan }
 
     public mutating func decide(_ message: ReadMessage) -> Decision {
+        let decision = route(message)
+        guard plan.avoidsRisks, case .goes(let placement) = decision else { return decision }
+        return plan.losses(adding: message, at: placement).isEmpty ? decision : .stays(.unannouncedRisk)
+    }
+
+    private mutating func route(_ message: ReadMessage) -> Decision {
         let order = plan.order
         guard order.selection.matches(message) else { return .stays(.unselected) }
         if order.target != .nowhere, !order.keeps, !order.isRestore, !order.allowsConversion,
@@ -128,7 +141,7 @@ public struct MoveRouter: Sendable {
             address.origins.map { origin -> ExactName? in
                 switch origin {
                 case .queue(let name, let vhost): vhost == nil || vhost === topology.vhost ? name.exact : nil
-                case .routed: onlyQueue(reachedBy: address, topology)
+                case .routed: onlyQueue(reachedBy: address.exchange, address.keys, topology)
                 }
             })
         guard names.count == 1, let name = names.first ?? nil, name != plan.order.from.name.exact, !isTail(name),
@@ -137,39 +150,50 @@ public struct MoveRouter: Sendable {
         return queue
     }
 
-    private func onlyQueue(reachedBy address: Address, _ topology: VhostTopology) -> ExactName? {
+    private func onlyQueue(reachedBy exchange: ExactName?, _ keys: [RoutingKey], _ topology: VhostTopology)
+        -> ExactName?
+    {
         // A binding key that is not UTF-8 cannot be read through the management API.
-        guard let exchange = address.exchange, let key = address.keys.first,
-            String(validating: key, as: UTF8.self) != nil
-        else { return nil }
-        let route = topology.route(from: exchange.wrappedValue, keys: [key])
+        guard let exchange, !keys.isEmpty, keys.allSatisfy({ String(validating: $0, as: UTF8.self) != nil }) else {
+            return nil
+        }
+        let route = topology.route(from: exchange.wrappedValue, keys: keys)
         let queues = route.queues.filter { !isTail($0) }
         return route.isExact && queues.count == 1 ? queues[0] : nil
     }
 
     private func place(_ address: Address, in queue: QueueBehaviour, _ topology: VhostTopology) -> Decision {
-        let name = queue.queue.name
-        let byName = Array(name.utf8)
+        let (name, byName) = (queue.queue.name.exact, Array(queue.queue.name.utf8))
+        func namesNoQueue(_ key: RoutingKey) -> Bool { topology.route(from: "", keys: [key]).queues.isEmpty }
+        let (key, more) = (address.keys.first, Array(address.keys.dropFirst()))
         let viaDefault: Placement.Change = address.exchange ?? "" == "" ? .none : .exchange
-        let keepsKey = address.keys.first ?? byName == byName
-        var ways = [Placement(exchange: "", key: byName, change: keepsKey ? viaDefault : .key)]
-        if let key = address.keys.first {
-            if topology.route(from: "", keys: [key]).queues.isEmpty {
-                ways.insert(Placement(exchange: "", key: key, blindCopy: name, change: viaDefault), at: 0)
-            }
-            if let exchange = address.exchange?.wrappedValue, onlyQueue(reachedBy: address, topology) == name.exact,
-                topology.exchange(exchange)?.internal != true, exchange.amqpProblem == nil
-            {
-                ways.insert(Placement(exchange: exchange, key: key), at: 0)
-            }
+        var ways: [Placement] = []
+        if let key, namesNoQueue(key) {
+            ways.append(
+                Placement(exchange: "", key: key, blindCopies: more.filter(namesNoQueue) + [byName], change: viaDefault)
+            )
         }
-        let changes = ways.map { topology.deadLetterChange(in: name.exact, from: address.keys, to: $0.keys) }
-        guard let (way, change) = zip(ways, changes).min(by: { $0.1 < $1.1 }), change != .dropped else {
+        if let key, let exchange = address.exchange?.wrappedValue,
+            onlyQueue(reachedBy: address.exchange, address.keys, topology) == name,
+            topology.exchange(exchange)?.internal != true, exchange.amqpProblem == nil
+        {
+            let original = Placement(exchange: exchange, key: key, blindCopies: more)
+            ways.insert(original, at: topology.isAdministrator ? 0 : ways.endIndex)
+        }
+        ways.append(
+            Placement(
+                exchange: "", key: byName, blindCopies: address.keys.filter(namesNoQueue).filter { $0 != key },
+                change: key == byName ? viaDefault : .key))
+        for (index, way) in ways.enumerated() {
+            ways[index].deadLetters = topology.deadLetterChange(
+                in: name, from: key == nil ? nil : address.keys, to: way.keys)
+        }
+        // The notice has named it: the message is listed, and its framework has not recorded its key; or it is in a file.
+        let mayDrop = key == nil && !plan.order.listed.isEmpty || plan.restoresWithoutDeadLetterRoute
+        guard var way = ways.min(by: { $0.deadLetters < $1.deadLetters }), way.deadLetters != .dropped || mayDrop else {
             return .stays(.deadLetterRoute)
         }
-        var placement = way
-        placement.redirectsDeadLetters = change != .none
-        placement.reach([queue], plan)
-        return .goes(placement)
+        way.reach([queue], plan)
+        return .goes(way)
     }
 }

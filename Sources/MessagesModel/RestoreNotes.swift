@@ -1,3 +1,4 @@
+import AMQP
 package import Foundation
 package import ManagementModel
 
@@ -35,7 +36,8 @@ public struct RestoreNotes: Sendable {
         guard let reader = try? MessageFileReader(path: file.path) else { return [] }
         let notes = RestoreNotes(file, identity: reader.identity, order, on: broker)
         var warnings: [String] = []
-        if file.firstLine ?? notes.nextLine ?? 1 == 1,
+        // A restore that goes on where it has stopped repeats nothing.
+        if notes.nextLine.map({ $0 == 1 || $0 > file.firstLine ?? $0 }) ?? true,
             let earlier = try? String(contentsOfFile: notes.historyPath, encoding: .utf8)
         {
             warnings.append("This file was already restored \(earlier). Restoring it again may create duplicates.")
@@ -67,5 +69,24 @@ extension QueueID {
     package func fileName(at time: Date) -> String {
         let mark = vhost == "/" && name.asFileName === name ? "" : "-" + "\(vhost)\n\(name)".stableHash.suffix(6)
         return "\(name.asFileName)\(mark)-\(time.formatted(.iso8601.dateSeparator(.omitted).timeSeparator(.omitted)))"
+    }
+}
+
+extension RestoreFile {
+    /// The first messages that a restore would publish. A line that cannot be read ends them; the restore reports it.
+    func firstMessages(_ count: Int) -> [ReadMessage] {
+        guard let reader = try? MessageFileReader(path: path), (try? reader.skip(to: firstLine ?? 1)) != nil else {
+            return []
+        }
+        var messages: [ReadMessage] = []
+        while messages.count < count, let saved = try? reader.next() {
+            var message = ReadMessage(exchange: saved.exchange, key: saved.key, body: saved.body, receivedAt: 0)
+            saved.properties.withUnsafeBytes { bytes in
+                var reader = WireReader(bytes)
+                message.properties = (try? BasicProperties(decoding: &reader)) ?? BasicProperties()
+            }
+            messages.append(message)
+        }
+        return messages
     }
 }

@@ -33,7 +33,7 @@ public struct ReturnReport: Hashable, Sendable {
     public var returned: Int
     /// The ready messages just before the return.
     public var readyBefore: Int
-    /// Whether the queue had no consumer, and then grew by exactly the returned messages.
+    /// Whether the queue then grew by exactly the returned messages.
     public var isCountRestored = false
     /// Seconds since 1970.
     public var time: Int

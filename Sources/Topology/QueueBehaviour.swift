@@ -179,6 +179,9 @@ public struct QueueBehaviour: Sendable {
         return losses(entering: message, hops: 0)
     }
 
+    /// Whether ``losses(adding:)`` can have a result for some message without a TTL of its own.
+    public var hasHazardsWhenAdded: Bool { rules.messageTTL != nil || deletion != nil || !unknowns.isEmpty }
+
     private func losses(entering message: Message, hops: Int) -> [Hazard] {
         let all = unknowns + [ttl(of: message).map { .expiry(milliseconds: $0) }, deletion].compactMap { $0 }
         return withoutDeadLettered(all, message, hops: hops)

@@ -36,6 +36,9 @@ public final class VhostTopology: Sendable {
             policies: needsPolicies ? try await endpoint.allPolicies(vhost: vhost) : [])
     }
 
+    /// Whether the user is an administrator, or the broker has no users.
+    public var isAdministrator: Bool { broker.user?.has(.administrator) != false }
+
     /// Nil if there is no such queue.
     public func behaviour(of queue: ExactName) -> QueueBehaviour? {
         queues[queue].map { QueueBehaviour($0, on: broker, in: self) }
@@ -63,8 +66,9 @@ public final class VhostTopology: Sendable {
         case dropped
     }
 
-    /// Compares the dead-letter routes of two messages in a queue, through every queue that passes their keys on.
-    public func deadLetterChange(in start: ExactName, from old: [RoutingKey], to new: [RoutingKey]) -> DeadLetterChange
+    /// Compares the dead-letter routes of two messages in a queue, through every queue that passes their keys on. If the old
+    /// keys are not known, only a drop can be told.
+    public func deadLetterChange(in start: ExactName, from old: [RoutingKey]?, to new: [RoutingKey]) -> DeadLetterChange
     {
         var (waiting, seen) = ([start], Set([start]))
         while let name = waiting.popLast() {
@@ -73,6 +77,7 @@ public final class VhostTopology: Sendable {
             else { continue }
             if before.route.queues.isEmpty, before.route.isComplete { continue }
             if after.route.queues.isEmpty, after.route.isComplete { return .dropped }
+            guard old != nil else { continue }
             if after.route.queues.count > before.route.queues.count { return .duplicated }
             guard before.route.isComplete, Set(before.route.queues) == Set(after.route.queues),
                 before.route.certainQueues == after.route.certainQueues

@@ -35,6 +35,13 @@ struct ConnectedBroker {
         try await publish(to: exchange, key: Array(key.utf8))
     }
 
+    func publish(to exchange: String, key: String, headers: FieldTable) async throws {
+        let template = PublishTemplate(
+            exchange: exchange, routingKey: key, properties: BasicProperties(headers: headers))
+        channel.onLoop { channel in [UInt8]().withUnsafeBytes { channel.publish(template, body: $0) } }
+        try await channel.call(ExchangeDeclare(exchange: exchange, passive: true))
+    }
+
     func publish(to exchange: String, key: [UInt8]) async throws {
         let template = PublishTemplate(exchange: exchange, key: key)
         channel.onLoop { channel in key.withUnsafeBytes { channel.publish(template, body: $0) } }

@@ -40,6 +40,7 @@ struct HoldTests {
             try await broker.publish(bodies: Array(repeating: Array(repeating: 1, count: 4 << 20), count: 20))
             let (hold, messages) = try await broker.hold(old, count: 100)
             #expect(messages.count == small + 16 && !messages.contains(where: \.isCut))
+            #expect(hold.hold?.waiting == 4, "also those that were delivered and did not fit")
             await hold.close()
         }
     }

@@ -21,7 +21,14 @@ extension ConnectedBroker {
         try await bind("dead", to: "dlx", dlx == "topic" ? "order.*" : "order.paid")
     }
 
-    fileprivate func sendBack() async throws -> MoveTally { try await move(MoveOrder(from: dead, to: .origin)) }
+    /// Reads the messages of `dead` and sends them back, as the console and the command do.
+    fileprivate func sendBack() async throws -> MoveTally {
+        let (hold, messages) = try await hold(dead)
+        let order = MoveOrder(from: dead, to: .origin).listing(messages, waiting: hold.hold?.waiting ?? 0)
+        let tally = try await hold.move(order, at: endpoint) { _ in }
+        await hold.close()
+        return tally
+    }
 
     /// What the dialog would say about sending all messages of `dead` back.
     fileprivate func noticeOfSendingBack() async throws -> MoveNotice {
@@ -84,6 +91,76 @@ struct SendingBackTests {
                 try await broker.noticeOfSendingBack().warnings.first?.hasPrefix("1 stays: its routing key") == true)
             #expect(try await broker.sendBack().staying == [.deadLetterRoute: 1])
             #expect(try await [broker.ready("dead"), broker.ready("order.paid")] == [1, 1])
+        }
+    }
+
+    @Test("a key from CC still routes the dead letter after a save and a restore", arguments: [false, true])
+    func carbonCopy(isShared: Bool) async throws {
+        try await withConnectedBroker { broker in
+            let (folder, billing) = (try TemporaryFolder(), QueueID(vhost: "/", name: "billing"))
+            try await broker.declareShop()
+            try await broker.declare("audit")
+            if isShared { try await broker.bind("audit", to: "shop", "main") }
+            try await broker.publish(to: "shop", key: "main", headers: ["CC": .array([.string("order.paid")])])
+            _ = try await broker.move(MoveOrder(from: billing, to: .file(folder.path + "/copy")))
+            let file = RestoreFile(path: folder.path + "/copy", notes: folder.path)
+            _ = try await broker.move(MoveOrder(from: billing, source: .file(file), to: .queue("billing")))
+            try await broker.rejectAll("billing")
+            #expect(try await [broker.ready("dead"), broker.ready("audit")] == [1, isShared ? 1 : 0])
+        }
+    }
+
+    @Test("a framework's message has no recorded key, and the notice says if the new one has no dead-letter route")
+    func unknownKey() async throws {
+        try await withConnectedBroker { broker in
+            try await broker.declareShop()
+            try await broker.publish(to: "dlx", key: "order.x", headers: ["NServiceBus.FailedQ": .string("billing")])
+            let notice = try await broker.noticeOfSendingBack()
+            #expect(notice.destinations == ["1 to billing"])
+            #expect(notice.warnings.first?.hasSuffix("a rejection would drop such a message.") == true)
+            try await broker.bind("dead", to: "dlx", "billing")
+            #expect(try await broker.noticeOfSendingBack().warnings == [])
+        }
+    }
+
+    @Test("a copy can be restored even if its keys cannot be kept, after a warning")
+    func restoredWithoutRoute() async throws {
+        try await withConnectedBroker { broker in
+            let (folder, billing) = (try TemporaryFolder(), QueueID(vhost: "/", name: "billing"))
+            try await broker.declareShop()
+            try await broker.declare("order.paid")
+            try await broker.bind("order.paid", to: "shop", "#")
+            try await broker.publish(to: "shop", key: "order.paid")
+            _ = try await broker.move(MoveOrder(from: billing, to: .file(folder.path + "/copy")))
+            let file = RestoreFile(path: folder.path + "/copy", notes: folder.path)
+            let order = MoveOrder(from: billing, source: .file(file), to: .queue("billing"))
+            let notice = MoveNotice(try await MovePlan.read(order, at: broker.endpoint))
+            #expect(notice.warnings.first?.hasPrefix("Some messages will get the name of the queue") == true)
+            #expect(try await broker.move(order).moved == 1)
+        }
+    }
+
+    @Test("without a copy, a message stays whose own TTL or earlier deaths would cost it at a target that looks safe")
+    func unannounced() async throws {
+        try await withConnectedBroker { broker in
+            func leading(to queue: String, ttl: Int32? = nil) -> FieldTable {
+                var arguments: FieldTable = [
+                    "x-dead-letter-exchange": .string(""), "x-dead-letter-routing-key": .string(queue),
+                ]
+                arguments["x-message-ttl"] = ttl.map(FieldValue.int32)
+                return arguments
+            }
+            for name in ["plain", "grave"] { try await broker.declare(name) }
+            try await broker.declare("dead", leading(to: "grave"))
+            try await broker.declare("later", leading(to: "plain", ttl: 60_000))
+            try await broker.publish(1, to: "dead") { _ in BasicProperties(expiration: "600000") }
+            #expect(try await broker.move(MoveOrder(from: dead, to: .queue("plain"))).staying == [.unannouncedRisk: 1])
+            let death: FieldTable = ["queue": .string("plain"), "reason": .string("expired")]
+            try await broker.publish(1, to: "grave") { _ in
+                BasicProperties(headers: ["x-death": .array([.table(death)])])
+            }
+            let cycle = MoveOrder(from: QueueID(vhost: "/", name: "grave"), to: .queue("later"))
+            #expect(try await broker.move(cycle).staying == [.unannouncedRisk: 1])
         }
     }
 

@@ -63,6 +63,8 @@ extension ConsoleState {
             return [.monitor(.refresh)]
         }
         list.clearMarks()
+        // Otherwise the undo key would now bring back something older, as if it were the last change.
+        if bulk.keepsCopies { undoable = [] }
         bulkRun = BulkRun(bulk.mutations, verb: verb, undo: bulk.undo)
         return nextOfBulk()
     }

@@ -53,6 +53,9 @@ extension MoveOrder {
             source != .queue
             ? Figures.messages(count) : count == Self.all ? "the ready messages" : "up to \(Figures.messages(count))"
         let filter = selection.isEmpty ? "" : " with \(selection.text)"
+        if target == .origin, !keeps {
+            return "Send \(source == .queue ? which : "up to \(which)")\(filter) back to where they failed."
+        }
         let verb = keeps ? "Copy" : "Move"
         return "\(verb) \(which)\(filter) to \(target.words)."
     }
@@ -79,11 +82,17 @@ extension MoveTally {
             parts.append("their routing key is now \(order.target.words)")
         }
         if let firstLine, firstLine > 1 { parts[0] += " from line \(firstLine) on" }
-        if !destinations.isEmpty { parts[0] += " (\(MoveNotice.destinations(destinations).joined(separator: ", ")))" }
+        if !destinations.isEmpty {
+            // What follows matters more, and a long list would push it off the screen.
+            let list =
+                destinations.count > 3
+                ? ["to \(destinations.count.grouped) queues"] : MoveNotice.destinations(destinations)
+            parts[0] += " (\(list.joined(separator: ", ")))"
+        }
         parts += StayReason.allCases.compactMap { reason in staying[reason].map(reason.clause(count:)) }
         if beyondLimit > 0 {
             let limit = Figures.exact(HoldStatus.maxMessages)
-            parts.append("\(Figures.exact(beyondLimit)) were not looked at: no more than \(limit) are held")
+            parts.append("\(Figures.exact(beyondLimit)) were not looked at: no more than \(limit) or 64 MiB are held")
             if !order.selection.isEmpty {
                 parts.append("to search all of them, use 'warren messages save --take' and then 'restore --only'")
             }
@@ -93,7 +102,10 @@ extension MoveTally {
         if let problem { parts.append(problem) }
         if let nextLine { parts.append("the same restore goes on at line \(nextLine)") }
         if moved == 0, !isEstimate, parts.count == 1 {
-            parts.append(order.isRestore ? "the file has none" : "the queue has no ready message")
+            parts.append(
+                order.isRestore
+                    ? "the file has none"
+                    : order.selection.isEmpty ? "the queue has no ready message" : "no message passes the filter")
         }
         return parts.joined(separator: "; ")
     }

@@ -263,6 +263,7 @@ struct ListCopies: Request {
             return (
                 TextWidth.padLeft(age, 4) + TextWidth.padLeft(Figures.bytes(copy.bytes), 6) + " ",
                 URL(filePath: copy.path).lastPathComponent
+                    + ((try? copy.queue.get()).map { "  vhost \($0.vhost)" } ?? "")
             )
         }
         state.dialog = ChoiceMenu(

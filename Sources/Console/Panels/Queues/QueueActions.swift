@@ -137,9 +137,9 @@ extension ConsoleState {
         let copies = queues.compactMap { $0.isStream ? nil : copy(of: $0.id) }
         guard copies.count == queues.count, let directory = copies.first?.directory else { return nil }
         var sentences = [
-            "The ready messages go to one copy for each queue, in \(directory). \(keyName(of: .copies)) lists the copies.",
+            "The ready messages go to one copy for each queue, in \(directory). \(keyName(of: .copies)) lists and restores them.",
             change == .purge
-                ? "Each is removed once it is on the disk. Unacked messages stay."
+                ? "A message leaves its queue only once it is on the disk. Unacked messages stay."
                 : "A queue is deleted only if it is then empty, unacked included, and has no consumer.",
         ]
         if change == .delete, queues.contains(where: { $0.type == "quorum" }) {
