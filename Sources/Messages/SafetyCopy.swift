@@ -111,12 +111,12 @@ final class SafetyCopy: Sendable {
         if !hazards.allSatisfy({ $0.isSurvived(after: report) }) {
             // A quorum queue may answer before it has handled the return. The count must also last, or a publisher has
             // made up for a dropped message.
-            let (deadline, restored) = (ContinuousClock.now + Self.patience, (before.ready + count, before.consumers))
+            let (deadline, restored) = (ContinuousClock.now + Self.patience, before.ready + count)
             while !report.isCountRestored, .now < deadline {
-                let wasRestored = after == restored
+                let wasRestored = after.ready == restored
                 await Self.pause()
                 after = try await channel.count(queue.name)
-                report.isCountRestored = wasRestored && after == restored
+                report.isCountRestored = wasRestored && after.ready == restored
             }
         }
         contents.withLock { $0.report = report }

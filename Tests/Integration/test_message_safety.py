@@ -202,7 +202,7 @@ def check(case, subject, twin):
     assert all(str(copy) in result for copy in copies), f"a copy is not named; {said}"
     assert not copies or "saved to a copy" in notice, f"a copy was not announced; {said}"
     assert not case.is_safe or not (notice or copies), f"the queues are safe; {said}"
-    in_files = saved(*copies) | (saved(subject.folder / "file") if "--from-line" in result or " stay" in result else set())
+    in_files = saved(*copies) | (saved(subject.folder / "file") if "goes on at line" in result or " stay" in result else set())
     settings = case.queues[case.source].settings | case.queues[case.target].settings
     is_loss_named = "No copy is kept" in notice and any(NAMED_AS.get(setting, "\0") in notice for setting in settings)
     seen = {case.action, *["copy"] * bool(copies), *["safe"] * case.is_safe}
@@ -216,6 +216,9 @@ def check(case, subject, twin):
         if lost and not gained:
             assert name in in_files or is_loss_named, where
             seen.add("in a copy" if name in in_files else "announced loss")
+        elif "to after" in result:
+            # It overflowed and was never rejected, so its origin is its latest death.
+            continue
         elif gained and gained != [case.target]:
             assert "dead-lettered" in notice or case.queues[case.target].is_slow, where
         elif case.source != case.target and case.source in here and name in case.messages and case.action != "move some":
@@ -232,8 +235,9 @@ def check(case, subject, twin):
     settle(subject, [each for each in ours if each not in failing])
     settle(twin, theirs)
     for each in failing:
+        # One by one, because a quorum queue that refuses publishes takes an uncertain number beyond its limit.
         publish(twin, "to-target", keys[each.name], each.name)
-    settle(twin, collect(twin, [case.target]), rejecting=[case.target])
+        settle(twin, collect(twin, [case.target]), rejecting=[case.target])
     found, expected = places(collect(subject, QUEUES)), places(collect(twin, QUEUES))
     if "other queues than before" in notice:
         found, expected = set(found), set(expected)
