@@ -84,6 +84,8 @@ class Case:
             "work": Queue.random(rng, release, to_dead + [(), (), ()] * (self.source == "work"), False),
             "dead": Queue.random(rng, release, [(), ("", "grave")], False) if self.source == "dead" else Queue("classic", {}, False, ()),
             "other": Queue.random(rng, release, to_dead + [(), (), ()], True)}
+        # RabbitMQ 4.3 counts headers towards this limit, and a message that was sent back has one more than its twin.
+        self.queues["dead"].settings.pop("max-length-bytes", None)
         keys = rng.choice([KEYS[:1], KEYS[:3], KEYS])
         self.messages = {f"m{each}": rng.choice(keys) for each in range(rng.randint(1, 8))}
         # These are in the target already, and a consumer may hold them during the action.
