@@ -138,12 +138,17 @@ private struct Properties: Codable {
 
     init(from decoder: any Decoder) throws {
         let fields = try decoder.container(keyedBy: Name.self)
-        for (name, path) in BasicProperties.texts {
-            value[keyPath: path] = try fields.decodeIfPresent(String.self, forKey: Name(stringValue: name))
+        // A message has few of its properties, and asking for a missing one costs as much as reading it.
+        for key in fields.allKeys {
+            switch key.stringValue {
+            case Name.deliveryMode.stringValue: value.deliveryMode = try fields.decodeIfPresent(UInt8.self, forKey: key)
+            case Name.priority.stringValue: value.priority = try fields.decodeIfPresent(UInt8.self, forKey: key)
+            case Name.timestamp.stringValue: value.timestamp = try fields.decodeIfPresent(UInt64.self, forKey: key)
+            default:
+                guard let path = BasicProperties.texts.first(where: { $0.0 == key.stringValue })?.1 else { continue }
+                value[keyPath: path] = try fields.decodeIfPresent(String.self, forKey: key)
+            }
         }
-        value.deliveryMode = try fields.decodeIfPresent(UInt8.self, forKey: .deliveryMode)
-        value.priority = try fields.decodeIfPresent(UInt8.self, forKey: .priority)
-        value.timestamp = try fields.decodeIfPresent(UInt64.self, forKey: .timestamp)
     }
 
     func encode(to encoder: any Encoder) throws {
