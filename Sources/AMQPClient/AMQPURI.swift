@@ -48,6 +48,7 @@ public struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
     public var hasExternalLogin = false
     /// The proxy to connect through, as `ProxyRules` has chosen it for the host; nil for a direct connection.
     public var proxy: ProxyServer?
+    /// Asked before each connection is opened, and for fresh tokens while it lasts.
     public var hooks: ConnectionHooks?
 
     /// Address and login from their parts.

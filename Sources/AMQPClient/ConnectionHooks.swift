@@ -6,10 +6,13 @@ public final class ConnectionHooks: Hashable, Sendable {
     /// second, so it must cache the token until shortly before it expires.
     let token: (@Sendable () async -> String?)?
 
+    /// Both closures may be called from any thread.
     public init(obstacle: @escaping @Sendable () -> String?, token: (@Sendable () async -> String?)? = nil) {
         (self.obstacle, self.token) = (obstacle, token)
     }
 
+    /// Closures cannot be compared, so only the same object is equal.
     public static func == (left: ConnectionHooks, right: ConnectionHooks) -> Bool { left === right }
+    /// By identity, like `==`.
     public func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
 }

@@ -20,8 +20,9 @@ public struct MessageFailure: Hashable, Sendable {
     public var reason: String?
     /// Never empty. There are several if several frameworks have left their headers.
     public var origins: [Origin]
-    /// The exchange and the routing keys with which it had reached its origin; nil and empty if they were not recorded.
+    /// The exchange through which it had reached its origin; nil if that was not recorded.
     public var exchange: String?
+    /// The routing key first, and then those of `CC`; empty if they were not recorded.
     public var keys: [RoutingKey] = []
 
     /// The name of its origin; where only the route is known, "exchange/key".

@@ -105,6 +105,7 @@ public final class MessageFileReader: @unchecked Sendable {
 
 /// Adds ``SavedMessage`` lines to a file of mode 0600. Used by one thread at a time.
 public final class MessageFileWriter: @unchecked Sendable {
+    /// The file that it appends to.
     public let path: String
     private var descriptor: Int32
     private let encoder = JSONEncoder()

@@ -95,6 +95,7 @@ public struct MoveOrder: Hashable, Sendable {
         return .look(at: from, count: selection.isEmpty ? min(count, most) : most, safetyCopies: safetyCopies)
     }
 
+    /// Whether it only reads messages and puts them back.
     public var isLook: Bool { target == .nowhere && keeps }
 
     /// Whether the messages are in the queue ``from``, as opposed to a file, a stream or a tail.
@@ -120,8 +121,9 @@ public struct RestoreFile: Hashable, Sendable {
     public var firstLine: Int?
     /// The folder in which a restore notes how far it has come.
     public var notes: String
-    /// The restore stops at a message that was saved from another virtual host or queue than these; nil takes any.
+    /// The restore stops at a message that was saved from another virtual host; nil takes any.
     public var savedVhost: String?
+    /// The restore stops at a message that was saved from another queue; nil takes any.
     public var savedQueue: String?
 
     /// A restore of the whole file, or of its rest.
@@ -135,6 +137,7 @@ public struct RestoreFile: Hashable, Sendable {
 
 /// Messages that the broker could drop because of an order, and that are not known to have survived.
 public struct MessagesAtRisk: Hashable, Sendable {
+    /// May be 0 if there is only a ``problem`` to report.
     public var count: Int
     /// The safety copy that has them; nil if none was kept.
     public var path: String?
@@ -143,6 +146,7 @@ public struct MessagesAtRisk: Hashable, Sendable {
     /// Why the copy could not be written, or not be cleared of the messages that have survived.
     public var problem: String?
 
+    /// Without a ``problem``.
     public init(count: Int, path: String?, wereReturned: Bool) {
         (self.count, self.path, self.wereReturned) = (count, path, wereReturned)
     }
@@ -170,6 +174,7 @@ public struct MoveTally: Hashable, Sendable {
     public var destinations: [ExactName: Int] = [:]
     /// Messages that may be at both places, because a connection ended before the broker had answered or stored that.
     public var unsure = 0
+    /// One entry for each safety copy, and for those without one.
     public var atRisk: [MessagesAtRisk] = []
     /// Whether a shovel of the broker moves the messages: its count is seconds old.
     public var isEstimate = false

@@ -16,6 +16,7 @@ public struct MoveNotice: Hashable, Sendable {
     /// Whether a warning says that the target may drop messages.
     private(set) var warnsOfTarget = false
 
+    /// Makes all sentences at once. It asks the broker nothing.
     public init(_ plan: MovePlan) {
         let order = plan.order
         warnings = plan.restoreWarnings

@@ -4,6 +4,7 @@ public import Topology
 
 /// What an order will do to its messages, by the broker's state just before it. The dialog and the mover use the same plan.
 public struct MovePlan: Sendable {
+    /// What the user has asked for.
     public let order: MoveOrder
     /// The queue that delivers the messages during the move; nil if they come from a list or a file.
     public private(set) var source: QueueBehaviour?

@@ -29,11 +29,14 @@ public struct Placement: Sendable {
         case key
     }
 
+    /// Empty for the default exchange.
     public let exchange: String
+    /// The bytes of its routing key, which need not be UTF-8.
     public let key: RoutingKey
     /// The keys for the header `BCC` (RabbitMQ, "Sender-selected Distribution"): those that it had in `CC`, and perhaps
     /// the name of its queue.
     public var blindCopies: [RoutingKey] = []
+    /// The user is told of anything but `none`.
     public var change = Change.none
     /// Where its dead letter would go, compared with its old keys.
     var deadLetters = VhostTopology.DeadLetterChange.none
@@ -66,6 +69,7 @@ public struct Placement: Sendable {
 /// Only an administrator can read permissions, and another user may not be allowed to write to the original exchange. For
 /// such a user the second way comes first.
 public struct MoveRouter: Sendable {
+    /// Whether a message is published, and how, or why not.
     public enum Decision: Sendable {
         case goes(Placement)
         case stays(StayReason)
@@ -81,11 +85,14 @@ public struct MoveRouter: Sendable {
 
     private static let maxRemembered = 1_000
 
+    /// The order, and what was read of its source and its target.
     public let plan: MovePlan
     private var remembered: [Address: Decision] = [:]
 
+    /// One router serves one move, because it remembers its decisions.
     public init(_ plan: MovePlan) { self.plan = plan }
 
+    /// Messages with the same address get the same route. Selection and risks are checked for each.
     public mutating func decide(_ message: ReadMessage) -> Decision {
         let decision = route(message)
         guard plan.avoidsRisks, case .goes(let placement) = decision else { return decision }

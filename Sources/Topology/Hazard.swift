@@ -30,6 +30,7 @@ public enum Hazard: Hashable, Sendable {
 
 /// What was seen of a queue when held messages were put back in an orderly way.
 public struct ReturnReport: Hashable, Sendable {
+    /// How many messages were put back.
     public var returned: Int
     /// The ready messages just before the return.
     public var readyBefore: Int
@@ -38,6 +39,7 @@ public struct ReturnReport: Hashable, Sendable {
     /// Seconds since 1970.
     public var time: Int
 
+    /// The count is not yet known to be restored.
     public init(returned: Int, readyBefore: Int, time: Int) {
         (self.returned, self.readyBefore, self.time) = (returned, readyBefore, time)
     }

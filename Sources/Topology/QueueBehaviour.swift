@@ -22,12 +22,15 @@ public struct QueueBehaviour: Sendable {
         /// of them again (RabbitMQ, "Dead Letter Exchanges": dead-letter cycle).
         public var deadLetteredBy: [ExactName] = []
 
+        /// A message of which nothing else is known.
         public init(keys: [RoutingKey]? = nil) { self.keys = keys }
     }
 
     /// How much a queue holds before it drops, dead-letters or refuses a message.
     public struct Capacity: Hashable, Sendable {
+        /// In messages; nil without such a limit.
         public var maxLength: Int?
+        /// In bytes of message bodies; nil without such a limit.
         public var maxBytes: Int?
         /// Whether the full queue drops its oldest messages. Then all of its messages need room: unacknowledged ones may
         /// come back, and delayed ones and pending dead letters count already.
@@ -67,6 +70,7 @@ public struct QueueBehaviour: Sendable {
         "alternate-exchange", "delayed-message",
     ]
 
+    /// The queue as it was read, with its effective policy.
     public let queue: QueueInfo
     private let rules: QueueRules
     private let broker: QueueReleases
@@ -87,6 +91,7 @@ public struct QueueBehaviour: Sendable {
     /// Whether a consumer would make the broker delete the queue when it leaves. Then it must be read with `basic.get`.
     public var isAutoDelete: Bool { queue.autoDelete != false }
 
+    /// Whether one is set. It may not exist, or lead nowhere.
     public var hasDeadLetterExchange: Bool { rules.deadLetterExchange != nil }
 
     // MARK: Held and returned

@@ -10,6 +10,7 @@ public typealias RoutingKey = [UInt8]
 public struct Route: Hashable, Sendable {
     /// Every queue that the message may reach, in the order in which they were found.
     public private(set) var queues: [ExactName] = []
+    /// Those of ``queues`` that it reaches in any case.
     public private(set) var certainQueues: Set<ExactName> = []
     /// False if the message may also reach queues that are not listed.
     public private(set) var isComplete = true

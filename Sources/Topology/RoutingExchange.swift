@@ -3,17 +3,20 @@ import Synchronization
 
 /// An exchange with the bindings that lead from it.
 public final class RoutingExchange: Sendable {
+    /// The exchange as the broker lists it.
     public let info: ExchangeInfo
     /// The type by which it routes. A delayed exchange names that type in an argument.
     public let type: String
     /// Its alternate exchange, from its arguments or its policy.
     public let alternate: String?
+    /// To queues and to other exchanges.
     public let bindings: [BindingInfo]
     /// Built on first use, because most exchanges of a large broker are never asked.
     private let index = Mutex<BindingIndex?>(nil)
 
     private static let builtInTypes = ["direct", "topic", "fanout", "headers"]
 
+    /// `bindings` must be those whose source is this exchange.
     public init(_ info: ExchangeInfo, alternate: String?, bindings: [BindingInfo]) {
         (self.info, self.alternate, self.bindings) = (info, alternate, bindings)
         type = (info.type == "x-delayed-message" ? info.arguments["x-delayed-type"]?.stringValue : info.type) ?? ""

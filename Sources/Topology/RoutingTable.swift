@@ -3,6 +3,7 @@ public import Policy
 
 /// The exchanges, bindings and queue names of a broker or of a definitions file: all that is needed to find a ``Route``.
 public struct RoutingTable: Sendable {
+    /// By virtual host and name.
     public let exchanges: [ObjectID: RoutingExchange]
     /// The bindings that lead to each queue, without those of the default exchange.
     public let bindingsToQueue: [QueueID: [BindingInfo]]
