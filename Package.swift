@@ -93,6 +93,10 @@ let package = Package(
         .target(name: "ManagementModel", swiftSettings: settings),
         .target(name: "Pagination", dependencies: ["ManagementModel", "Pattern"], swiftSettings: settings),
         .target(name: "Policy", dependencies: ["ManagementModel", "Pattern"], swiftSettings: settings),
+        .target(name: "Formatting", swiftSettings: settings),
+        .target(
+            name: "Diagnosis", dependencies: ["Formatting", "ManagementModel", "Policy", "Topology"],
+            swiftSettings: small),
         .target(name: "Topology", dependencies: ["ManagementModel", "Policy"], swiftSettings: settings),
         .target(
             name: "MessagesModel", dependencies: ["AMQP", "CZlib", "ManagementModel", "Policy", "Topology"],
@@ -177,10 +181,10 @@ let package = Package(
             name: "Audit", dependencies: ["ManagementModel", "Pattern", "DrillModel", "Policy", "Topology"],
             swiftSettings: small),
         .target(
-            name: "Monitor", dependencies: ["ManagementModel", "Pattern", "DrillModel"],
+            name: "Monitor", dependencies: ["Diagnosis", "ManagementModel", "Pattern", "DrillModel"],
             swiftSettings: settings),
         // The parts of a console. Without ManagementModel and Monitor, it can know no panel and no queue.
-        .target(name: "ConsoleKit", dependencies: ["Pattern", "Terminal"], swiftSettings: settings),
+        .target(name: "ConsoleKit", dependencies: ["Formatting", "Pattern", "Terminal"], swiftSettings: settings),
         .target(
             name: "Config",
             dependencies: [
@@ -194,7 +198,7 @@ let package = Package(
             name: "Console",
             dependencies: [
                 "Audit", "Config", "ConsoleKit", "CZlib", "Monitor", "Terminal", "ManagementModel", "Pattern", "POSIX",
-                "AMQP", "DrillModel", "MessagesModel", "Policy", "Topology",
+                "AMQP", "Diagnosis", "DrillModel", "MessagesModel", "Policy", "Topology",
                 .product(name: "Yams", package: "Yams"),
             ],
             resources: ["dark", "light", "high-contrast", "colour-blind-safe", "terminal", "mono"].map {
@@ -233,7 +237,7 @@ let package = Package(
             dependencies: [
                 "Console", "Drills", "Messages", "Monitor", "AMQPServer", "ManagementClient", "ManagementServer",
                 "Audit", "Broker", "Config", "Proxy", "Auth", "AMQPClient", "Terminal", "ManagementModel", "CMalloc",
-                "Journal", "POSIX", "ServerTLS", "DrillModel", "Load", "LocalCluster", "MessagesModel",
+                "Journal", "POSIX", "ServerTLS", "DrillModel", "Load", "LocalCluster", "MessagesModel", "Diagnosis",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
             ],
@@ -251,6 +255,9 @@ let package = Package(
         .testTarget(name: "PatternTests", dependencies: ["Pattern"], swiftSettings: settings),
         .testTarget(name: "PolicyTests", dependencies: ["Policy", "ManagementModel"], swiftSettings: settings),
         .testTarget(name: "TopologyTests", dependencies: ["Topology", "ManagementModel"], swiftSettings: settings),
+        .testTarget(
+            name: "DiagnosisTests", dependencies: ["Diagnosis", "ManagementModel"], exclude: ["Recordings"],
+            swiftSettings: settings),
         .testTarget(name: "ProxyTests", dependencies: ["Proxy"], swiftSettings: settings),
         .testTarget(
             name: "ManagementModelTests", dependencies: ["ManagementModel", "Pagination"], swiftSettings: settings),
@@ -334,13 +341,15 @@ let package = Package(
             swiftSettings: settings),
         .testTarget(name: "ConfigTests", dependencies: ["Config", "POSIX", "Proxy"], swiftSettings: settings),
         .testTarget(
-            name: "MonitorTests", dependencies: ["Monitor", "ManagementModel", "DrillModel", "Pagination"],
+            name: "MonitorTests",
+            dependencies: ["Monitor", "ManagementModel", "DrillModel", "Pagination", "Diagnosis"],
             swiftSettings: settings),
         .testTarget(
             name: "ConsoleTests",
             dependencies: [
                 "Audit", "Config", "Console", "Monitor", "Terminal", "ManagementModel", "Pattern", "POSIX",
                 "SeededRandom", "Proxy", "TestSupport", "DrillModel", "MessagesModel", "Pagination", "AMQP", "Topology",
+                "Diagnosis",
             ],
             exclude: ["Goldens"], swiftSettings: settings),
         .testTarget(

@@ -36,6 +36,9 @@ package struct Context: Hashable, Sendable {
     package var theme: String?
     /// How often to refresh.
     package var refresh: Duration?
+    package static let patiences = 2.0...300
+    /// Seconds for which a consumer may hold a message before that is a problem.
+    package var patience: Double?
     /// The names of the queues that are meant to lose messages; `*` stands for any text.
     package var lossyQueues: [String] = []
     /// Whether Warren may write messages to the disk by itself: safety copies, and the copy of a purge.

@@ -25,7 +25,8 @@ import Yams
 ///     insecure: false     # true sends the password over plain HTTP to another machine
 ///     theme: high-contrast
 ///     refresh: 5          # seconds
-///     lossy_queues: [prices, "metrics.*"]   # their dropped, expired and refused messages are no problem
+///     patience: 60        # seconds for which a consumer may hold a message before that is a problem
+///     lossy_queues: [prices, "metrics.*"]   # their dropped, expired and refused messages are muted
 ///     copies: false       # default: true, which allows safety copies of messages and the copy of a purge
 /// ```
 ///
@@ -46,7 +47,7 @@ package struct ContextFile: Sendable {
         "url", "urls", "amqp", "user", "password", "password_file", "password_command", "password_env", "vhost",
         "token_file", "token_command", "token_env", "cacertfile", "certfile", "keyfile", "color",
         "metrics", "read_only", "locked", "insecure", "theme", "refresh", "lossy_queues", "proxy", "tunnel_command",
-        "copies",
+        "copies", "patience",
     ]
 
     /// The user's contexts: those of a file, by default of `$XDG_CONFIG_HOME/warren/config.yaml`; none if that default
@@ -142,7 +143,7 @@ private struct ContextReader {
             isReadOnly: try yaml.flag(given["read_only"], at: path + ".read_only"),
             isLocked: given["locked"] == nil ? nil : try yaml.flag(given["locked"], at: path + ".locked"),
             isInsecure: try yaml.flag(given["insecure"], at: path + ".insecure"), theme: try text("theme"),
-            refresh: try refresh(), lossyQueues: try lossyQueues(),
+            refresh: try refresh(), patience: try patience(), lossyQueues: try lossyQueues(),
             allowsCopies: given["copies"] == nil ? true : try yaml.flag(given["copies"], at: path + ".copies"),
             proxies: try proxies(mode: mode),
             tunnelCommand: try command("tunnel_command", example: "[ssh, -N, -L, '15673:localhost:15672', mq.example]")
@@ -289,6 +290,14 @@ private struct ContextReader {
             throw yaml.error(node, path + ".lossy_queues", "the name of a queue or a list of them is expected")
         }
         return texts.map(\.text)
+    }
+
+    private func patience() throws(FileError) -> Double? {
+        guard let node = given["patience"] else { return nil }
+        guard let seconds = node.float, Context.patiences.contains(seconds) else {
+            throw yaml.error(node, path + ".patience", "use 2 to 300 seconds")
+        }
+        return seconds
     }
 
     private func refresh() throws(FileError) -> Duration? {

@@ -15,14 +15,11 @@ package struct Notify: Hashable, Sendable {
     package var command: [String] = []
     /// After this time the command is killed.
     package var timeout: Duration = .seconds(10)
-    /// Whether exchanges and channels are polled on every panel, to find their problems. That costs the broker two more
-    /// lists, so only a user who has written `notify` gets them.
-    package var pollsEverywhere = false
 
     /// The variables that hold logins. The command does not get them.
     package var secretVariables: Set<String> = ["WARREN_PASSWORD"]
 
-    /// Rings the bell for problems in the data that the console loads anyway.
+    /// Rings the bell.
     package init() {}
 
     /// Whether the bell or a command is on.
@@ -47,6 +44,5 @@ extension Notify {
             }
             timeout = .seconds(seconds)
         }
-        pollsEverywhere = isOn
     }
 }

@@ -83,16 +83,7 @@ extension RemoteEndpoint {
                 reason: "its statistics are off, and its \(users.count) users are too many to ask for one by one")
         }
         var connections: [ConnectionInfo] = []
-        for name in users.map(\.name) {
-            do throws(EndpointError) {
-                let own: [ConnectionInfo] = try await get(
-                    "/api/connections/username/\(name.percentEncoded)", "the connections of user '\(name)'",
-                    tag: "monitoring")
-                connections += own
-            } catch .notFound, .notBegun {
-                // The user has no connection or a name that no URL can hold, or the broker is older than this path.
-            }
-        }
+        for user in users { connections += try await self.connections(ofUser: user.name) }
         return connections
     }
 }

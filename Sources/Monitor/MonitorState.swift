@@ -1,3 +1,4 @@
+public import Diagnosis
 public import DrillModel
 public import ManagementModel
 import Pattern
@@ -70,6 +71,10 @@ public struct MonitorState: Sendable {
     public var wallClock = 0.0
     /// Whether the state comes from a file, so that what it lacks will never arrive.
     public var isRecorded = false
+    /// What the diagnosis has found, on the whole broker.
+    @Indirect public var problems = ProblemLog()
+    /// Why the diagnosis could not read the queues when it last tried.
+    public var surveyError: EndpointError?
     /// Past samples for charts.
     @Indirect public var history = History()
 

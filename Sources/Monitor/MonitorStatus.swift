@@ -12,4 +12,12 @@ public enum MonitorStatus: Hashable, Sendable {
     case unreachable(EndpointError)
     /// The endpoint answers but does not accept the user.
     case refused(EndpointError)
+
+    /// Why there are no answers; nil if there are, or if the first ones are still awaited.
+    public var error: EndpointError? {
+        switch self {
+        case .unreachable(let error), .refused(let error): error
+        case .connecting, .live, .stale: nil
+        }
+    }
 }

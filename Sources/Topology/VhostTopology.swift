@@ -1,14 +1,16 @@
 public import ManagementModel
-import Policy
+public import Policy
 
 /// The queues, exchanges and bindings of one virtual host at one moment.
 public final class VhostTopology: Sendable {
+    /// Queues of other virtual hosts are left out.
     public let vhost: String
     private let broker: EndpointCapabilities
     private let routing: RoutingTable
     /// With their effective policy definitions.
     private let queues: [ExactName: QueueInfo]
 
+    /// Applies the policies to the queues and exchanges, as this release of the broker does.
     public init(
         vhost: String, on broker: EndpointCapabilities, queues: [QueueInfo], exchanges: [ExchangeInfo],
         bindings: [BindingInfo], policies: [PolicyInfo]
@@ -178,7 +180,8 @@ extension QueueBehaviour {
 }
 
 extension PolicyIndex {
-    fileprivate func applied(to queue: QueueInfo) -> QueueInfo {
+    /// The queue with its effective policy definition. A list without statistics lacks that, so it is worked out here.
+    public func applied(to queue: QueueInfo) -> QueueInfo {
         guard queue.effectivePolicyDefinition == nil else { return queue }
         var queue = queue
         queue.effectivePolicyDefinition = strictestDefinition(of: queue)

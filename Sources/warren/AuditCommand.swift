@@ -20,14 +20,12 @@ struct AuditCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "audit", abstract: "List the paths on which a broker can lose messages.",
         discussion: """
-            It only reads. Without an address, --context and --file it audits the broker at \(localBroker). The console's \
+            It only reads. Without an address, --context and --file it audits the broker at \(EndpointOptions.localBroker). The console's \
             panel :audit shows the same, and makes changes by key.
 
             Exit codes: 0 no finding of the level --fail-on, 1 there is one or a part of the broker was left out, \
             69 unreachable, 77 not permitted.
             """)
-
-    private static let localBroker = "http://127.0.0.1:15672"
 
     @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
     @OptionGroup var remote: EndpointOptions
@@ -93,9 +91,7 @@ struct AuditCommand: AsyncParsableCommand {
             guard survey.isEmpty else { return survey }
             throw Failure("--file: \(file) has no queue or exchange\(vhost.map { " in vhost '\($0)'" } ?? "")", .usage)
         }
-        var remote = try remote.adding(addresses)
-        if !remote.namesBroker { remote.addresses = [Self.localBroker] }
-        return try await remote.withEndpoint { endpoint, target in
+        return try await remote.orLocalBroker(adding: addresses).withEndpoint { endpoint, target in
             do throws(EndpointError) {
                 return try await BrokerSnapshot.read(endpoint, vhost: vhost ?? target.context?.vhost)
             } catch {

@@ -67,10 +67,13 @@ struct ConsoleSession {
         return try outcome.get()
     }
 
-    func snapshot(at size: Size, panel: PanelID, watching: Duration = .zero) async throws -> Snapshot {
+    func snapshot(at size: Size, panel: PanelID, watching: Duration = .zero, diagnoses: Bool = true) async throws
+        -> Snapshot
+    {
         do {
             return try await Snapshot.capture(
-                from: broker.endpoints, settings: broker.settings, size: size, panel: panel, watching: watching)
+                from: broker.endpoints, settings: broker.settings, size: size, panel: panel, watching: watching,
+                diagnoses: diagnoses)
         } catch {
             throw error.failure
         }

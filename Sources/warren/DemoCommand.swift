@@ -7,6 +7,7 @@ import Drills
 import Load
 import LocalCluster
 import ManagementModel
+import Monitor
 import Terminal
 
 /// `warren demo`: the console on a throw-away broker with traffic.
@@ -26,6 +27,8 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
     func run() async throws {
         var settings = try display.settings(label: broker.data == nil ? "demo, ephemeral" : "demo")
         settings.hasTour = true
+        // The shop's consumers take milliseconds, and its problems should show within the first seconds.
+        settings.diagnosis.patience = display.patience ?? 3
         settings.isEmbedded = true
         var broker = broker
         broker.nodes = broker.nodes ?? 3

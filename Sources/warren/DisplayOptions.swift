@@ -1,6 +1,8 @@
 import ArgumentParser
+import Config
 import Console
 import Foundation
+import Monitor
 
 /// How the console looks and what it may do.
 struct DisplayOptions: ParsableArguments {
@@ -21,7 +23,15 @@ struct DisplayOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Write what the console sees, for warren replay.", valueName: "file"))
     var record: String?
 
+    @Option(
+        help: ArgumentHelp(
+            "How long a consumer may hold a message; by default 60.", valueName: "seconds", visibility: .hidden))
+    var patience: Double?
+
     func validate() throws {
+        if let patience, !Context.patiences.contains(patience) {
+            throw ValidationError("--patience: use 2 to 300 seconds")
+        }
         guard let refresh else { return }
         guard refresh >= 0.5, refresh <= 60 else {
             throw ValidationError("--refresh \(refresh): use 0.5 to 60 seconds")
@@ -38,6 +48,7 @@ struct DisplayOptions: ParsableArguments {
         } catch {
             throw Failure("--theme: \(error)", .usage)
         }
+        if let patience { settings.diagnosis.patience = patience }
         settings.utcOffset = .seconds(TimeZone.current.secondsFromGMT())
         do throws(KeyFileErrors) {
             settings.keys = try KeyMap.load(path: keyFile, environment: environment)

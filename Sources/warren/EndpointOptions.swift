@@ -8,6 +8,7 @@ import Terminal
 
 /// The options that name a remote broker.
 struct EndpointOptions: ParsableArguments {
+    static let localBroker = "http://127.0.0.1:15672"
     static let unlockHelp = ArgumentHelp(
         "Unlock this context or host. Remote brokers are locked by default.", valueName: "name")
     static let addressHelp = ArgumentHelp(
@@ -74,6 +75,11 @@ struct EndpointOptions: ParsableArguments {
         options.addresses += words
         try options.validate()
         return options
+    }
+
+    /// The same, with the broker on this machine if no other is named.
+    func orLocalBroker(adding words: [String]) throws -> EndpointOptions {
+        try adding(words.isEmpty && !namesBroker ? [Self.localBroker] : words)
     }
 
     /// What to write if a bare word was meant as a broker.
@@ -144,12 +150,15 @@ struct EndpointOptions: ParsableArguments {
 extension EndpointOptions {
     /// Runs some work on the first endpoint that answers, and closes all afterwards.
     func withEndpoint<Value>(_ work: (RemoteEndpoint, RemoteTarget) async throws -> Value) async throws -> Value {
+        try await withTarget { try await work($0.endpoints[RemoteEndpoint.firstOverview(of: $0.endpoints).place], $0) }
+    }
+
+    /// Runs some work on the broker, and closes its endpoints afterwards.
+    func withTarget<Value>(_ work: (RemoteTarget) async throws -> Value) async throws -> Value {
         guard let target = try await target() else {
             throw Failure("name a broker: its address, such as localhost, or --context NAME", .usage)
         }
-        let result = await Result {
-            try await work(target.endpoints[RemoteEndpoint.firstOverview(of: target.endpoints).place], target)
-        }
+        let result = await Result { try await work(target) }
         for endpoint in target.endpoints { await endpoint.shutdown() }
         do {
             return try result.get()

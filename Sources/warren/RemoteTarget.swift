@@ -6,6 +6,7 @@ import Foundation
 import ManagementClient
 import ManagementModel
 import Messages
+import Monitor
 import Proxy
 import Synchronization
 
@@ -126,6 +127,7 @@ struct RemoteTarget {
         settings.isReadOnly = settings.isReadOnly || context?.isReadOnly == true
         settings.allowsCopies = context?.allowsCopies ?? true
         settings.queues.vhost = context?.vhost
+        settings.diagnosis.patience = display.patience ?? context?.patience ?? settings.diagnosis.patience
         settings.amqpAddress = amqp.describe
         let mover = MessageMover(fallback: ShovelMover(endpoints: endpoints), origin: origin, addresses: amqp.find)
         let proven: ProvenAddresses = { vhost throws(EndpointError) in try await prove(mover, in: vhost) }

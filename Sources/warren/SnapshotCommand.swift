@@ -71,7 +71,9 @@ struct SnapshotCommand: AsyncParsableCommand {
         settings.context = target.context.map(ContextLabel.init)
         let session = ConsoleSession(
             broker: ConsoleBroker(endpoints: target.endpoints, settings: settings), display: display)
-        let taken = await Result { try await session.snapshot(at: size, panel: panel) }
+        let taken = await Result {
+            try await session.snapshot(at: size, panel: panel, diagnoses: format == .text || panel == .diagnosis)
+        }
         for endpoint in target.endpoints { await endpoint.shutdown() }
         return try taken.get()
     }

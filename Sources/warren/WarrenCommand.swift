@@ -18,7 +18,7 @@ struct WarrenCommand: AsyncParsableCommand {
         subcommands: [
             ConsoleCommand.self, DemoCommand.self, ServeCommand.self, SnapshotCommand.self, RecordCommand.self,
             ReplayCommand.self, DefinitionsCommand.self, MessagesCommand.self,
-            AuditCommand.self, DrillCommand.self, PerfCommand.self,
+            CheckCommand.self, AuditCommand.self, DrillCommand.self, PerfCommand.self,
         ], defaultSubcommand: ConsoleCommand.self)
 
     @OptionGroup(title: "A remote broker") var remote: EndpointOptions

@@ -150,7 +150,7 @@ func notifySection() throws {
     #expect(try !parse("notify: {bell: false}").notify.isOn)
     let notify = try parse("notify: {command: [logger, -t, mq], timeout: 2}").notify
     #expect(!notify.ringsBell && notify.command == ["logger", "-t", "mq"] && notify.timeout == .seconds(2))
-    #expect(try notify.pollsEverywhere && parse("notify: {command: [logger], bell: true}").notify.ringsBell)
+    #expect(try parse("notify: {command: [logger], bell: true}").notify.ringsBell)
 }
 
 @Test("while the console is open a password command has no terminal: it leads a session, and its streams are not ours")

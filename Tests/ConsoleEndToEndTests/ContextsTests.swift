@@ -30,7 +30,7 @@ struct ContextsTests {
         let (production, port) = (try await TestBroker.warren(), try FreePort.next())
         let embedded = "amqp://guest:guest@127.0.0.1:\(port)/%2F"
         let terminal = try await console(
-            ["--amqp-port", "\(port)"],
+            ["--amqp-port", "\(port)", "--patience", "2"],
             config: """
                 contexts:
                   production: {url: "\(try #require(production.managementURL))", color: red, locked: true}
@@ -46,9 +46,13 @@ struct ContextsTests {
             try Clients.declare("orders", at: uri)
             try Clients.publish(3, to: "orders", at: uri)
         }
+        try Clients.declare("jobs", at: embedded)
+        try Clients.publish(1, to: "jobs", at: embedded)
+        let (consumer, _) = try await Clients.hold(1, of: "jobs", prefetch: 1, at: embedded)
+        defer { consumer.stop() }
         try await eventually("the command's input") {
             let told = try? String(contentsOfFile: folder.path + "/told", encoding: .utf8)
-            return told == "embedded: orders: 3 ready, but no consumer is attached.\n" ? true : nil
+            return told?.contains("embedded: jobs: no ack for") == true ? true : nil
         }
 
         try await run("context broken", in: terminal, until: "Still on embedded: broken cannot be opened")

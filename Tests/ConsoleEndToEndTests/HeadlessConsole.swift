@@ -39,7 +39,10 @@ final class HeadlessConsole {
         settings.actionLog = ActionLog(file: URL(filePath: folder.path + "/actions.jsonl"))
         let news = News()
         self.news = news
-        client = PollingClient(endpoints: [endpoint], interval: .seconds(1), queues: settings.queues) { state in
+        client = PollingClient(
+            endpoints: [endpoint], interval: .seconds(1), queues: settings.queues,
+            diagnosis: DiagnosisOptions(patience: 10)
+        ) { state in
             news.latest.withLock { $0 = state }
         }
         services = BrokerServices(

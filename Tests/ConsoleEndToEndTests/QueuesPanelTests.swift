@@ -100,7 +100,7 @@ struct QueuesPanelTests {
         _ = try await publisher.line(within: patience)
         try terminal.press("1")
         for text in [
-            "full at 5: drops its oldest, ~", "full at 5: refuses publishes, ~", "messages expire and are dropped, ~",
+            "full at 5 messages: drops its oldest", "full at 5 messages: refuse", "/s expire unread",
             "/s refused",
         ] {
             try await terminal.wait(forText: text)

@@ -11,7 +11,7 @@ import Testing
         try Fixture.console(columns: 200, rows: 55, monitor: monitor, panel: .overview)
     }
 
-    private let healthy = Fixture.monitor { $0.nodes.value = $0.nodes.value?.filter { $0.running == true } }
+    private let healthy = Fixture.monitor { $0.nodes.value = $0.nodes.value?.filter { $0.running == true } }.examined
 
     @Test("with live data the screen waits for the next answer, and at most until the data is old")
     func waits() throws {
@@ -24,11 +24,14 @@ import Testing
 
     @Test("the age of a problem goes on between two answers for as long as it is written in seconds")
     func problemAges() throws {
-        var (state, later) = (try console(healthy), healthy)
+        var (alarmed, examiner) = (healthy, Examiner())
+        alarmed.nodes.value?[0].memAlarm = true
+        examiner.examine(&alarmed)
+        var (state, later) = (try console(alarmed), alarmed)
         #expect(state.nextTick == .milliseconds(61_100))
         (later.time, later.overview.sampledAt) = (.seconds(160), .seconds(160))
         _ = state.update(.monitor(later), at: .seconds(160))
-        #expect(!state.attention.items.isEmpty && state.nextTick == .seconds(170))
+        #expect(!state.alarms.isEmpty && state.nextTick == .seconds(170))
     }
 
     @Test("seconds are counted after a key, while a node is down, and while no endpoint answers")
@@ -53,7 +56,11 @@ import Testing
             { $0.nodes.value?[0].running = false },
             { $0.queues.value?.items[0].messagesReady = 7 },
             { _ = $0.history.record(Fixture.queues(step: 40), at: .seconds(60)) },
-            { $0[.logQueues].value = Set(Fixture.queues(step: 0).map(\.id)) },
+            { monitor in
+                var examiner = Examiner()
+                // Each evaluation is a new revision of the log.
+                for _ in 0..<2 { examiner.examine(&monitor) }
+            },
             { $0.queues.value = nil },
         ]
         for change in changes {

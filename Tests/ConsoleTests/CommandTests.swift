@@ -71,7 +71,8 @@ func namedObject() throws {
         state.press(":queue mail".map(Key.character) + [.enter]).contains(
             .monitor(.open(.queue(QueueID(vhost: "/", name: "mail"))))))
     _ = state.press(":purge orders.u".map(Key.character) + [.enter])
-    #expect(state.dialog == nil && state.status?.text == "Unknown queue orders.u. Did you mean orders.eu?")
+    #expect(state.dialog == nil)
+    #expect(state.status?.text == "Unknown queue orders.u. Did you mean orders.eu?")
 }
 
 @Test("a name that two vhosts have is not guessed")
@@ -179,7 +180,9 @@ func runningCommands() throws {
 func commandElsewhere() throws {
     var state = try Fixture.console(panel: .nodes)
     _ = state.press(":purge".map(Key.character) + [.enter])
-    #expect(state.status?.text == ":purge works in Overview, Queues, One queue, or with a name after it.")
+    #expect(
+        state.status?.text
+            == ":purge works in Overview, Queues, One queue, Problems, One problem, or with a name after it.")
     #expect(state.dialog == nil)
     state = try Fixture.console(panel: .exchanges)
     _ = state.press(":declare".map(Key.character) + [.enter])

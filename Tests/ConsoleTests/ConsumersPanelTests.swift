@@ -38,7 +38,7 @@ struct ConsumersPanelTests {
                 "mail mailer order-taker 2 auto ∞ 0 -", "orders.eu eu-1 order-taker 1 manual 100 96 0.0s",
                 ">payments pay-2 Bunny 10.0.4.19:50000 3 manual 10 10 >60s!",
             ])
-        #expect(state.previewLines[0].hasPrefix(" Bunny 10.0.4.19:50000: prefetch is full, no ack for at least 60s."))
+        #expect(state.previewLines[0].hasPrefix(" payments: no ack for 4m from Bunny 10.0.4.19:50000"))
     }
 
     @Test(
@@ -75,12 +75,10 @@ struct ConsumersPanelTests {
 
     private enum Failure: Error { case noDialog }
 
-    @Test("a consumer is blocked after 15 s without an ack, and an ack restarts the time")
+    @Test("an ack restarts the time without an ack")
     func ackRestarts() throws {
-        #expect(try !polled([(0, { _ in }), (14, { _ in })]).isBlocked)
-        #expect(try polled([(0, { _ in }), (15, { _ in })]).isBlocked)
         let acked = try polled([(0, { _ in }), (60, { $0.messageStats?.ack = Measured(1) }), (65, { _ in })])
-        #expect(ConsumerRows.waitText(acked) == "5.0s" && !acked.isBlocked)
+        #expect(ConsumerRows.waitText(acked) == "5.0s")
     }
 
     @Test("the first poll does not know the time without an ack")
@@ -89,22 +87,13 @@ struct ConsumersPanelTests {
     @Test("the time in which nothing was unacknowledged does not count")
     func idleTime() throws {
         let consumer = try polled([(0, { $0.messagesUnacknowledged = 0 }), (3_600, { $0.messagesUnacknowledged = 10 })])
-        #expect(ConsumerRows.waitText(consumer) == "0.0s" && !consumer.isBlocked)
-    }
-
-    @Test("a consumer that still gets deliveries, or whose channel has room for more, is not blocked")
-    func notBlocked() throws {
-        let rejecting = try polled([(0, { _ in }), (60, { $0.messageStats?.deliverGet = Measured(9, rate: 3) })])
-        #expect(ConsumerRows.waitText(rejecting) == ">60s" && !rejecting.isBlocked)
-        var second = Fixture.consumers[2]
-        second.consumerTag = "pay-3"
-        #expect(try !polled([(0, { _ in }), (60, { _ in })], consumers: [Fixture.consumers[2], second]).isBlocked)
+        #expect(ConsumerRows.waitText(consumer) == "0.0s")
     }
 
     @Test("without statistics of the channel, the time is shown as not provided")
     func noStatistics() throws {
         let consumer = try polled([(0, { $0.messageStats = nil }), (60, { _ in })])
-        #expect(ConsumerRows.waitText(consumer) == "–" && !consumer.isBlocked)
+        #expect(ConsumerRows.waitText(consumer) == "–")
     }
 
     @Test("a channel on the second page of channels is found")

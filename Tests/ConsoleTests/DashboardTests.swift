@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Terminal
 import Testing
@@ -35,7 +36,7 @@ extension ConsoleState {
         (next.overview.sampledAt, next.queues.sampledAt) = (next.time, next.time)
         (next.exchanges.sampledAt, next.channels.sampledAt) = (next.time, next.time)
         change(&next)
-        _ = update(.monitor(next), at: next.time)
+        _ = update(.monitor(next.examined), at: next.time)
     }
 }
 
@@ -57,10 +58,10 @@ struct DashboardTests {
                 "no confirms:" + (columns > 80 ? " order-taker, 360/s" : ""),
             ],
             .unacked: ["Unacked 212", "payments 10/10", "invoices 50"],
-            .attention: ["Needs attention 3", "pay-2 holds 10 of 10 and does not ack", "drops 12/s: no queue"],
+            .attention: ["Needs attention 3", "payments", "drops 12/s as unroutable:"],
             .queues: ["Queues", "payments", "211", "orders.eu", "1900", "820 818"],
             .exchanges: [
-                "Exchanges", "orders", "820/s", "orders.eu 820/s", "(default) 240/s", "✖ no queue", "no rate per",
+                "Exchanges", "orders", "820/s", "orders.eu 820/s", "✖ no queue", "no rate per",
             ],
             .nodes: ["Nodes 3 of 3 up", "212M", "RabbitMQ 3.10.8"],
         ]
@@ -85,7 +86,7 @@ struct DashboardTests {
     func small() throws {
         var state = try dashboard(40, 10)
         #expect(state.lines[2] == " in 2400/s  out 1950/s  ready 31.2k")
-        #expect(state.missing(["audit", "drops 12/s: no queue"], in: .attention).isEmpty)
+        #expect(state.missing(["audit", "drops 12/s as unroutable:"], in: .attention).isEmpty)
         for title in ["Queues", "Exchanges", "Nodes", "Messages", "Confirms", "Unacked", "Needs attention"] {
             _ = state.press([.tab])
             #expect(state.lines.contains { $0.hasPrefix("╭─ \(title) ") }, "\(title)")
@@ -128,24 +129,18 @@ struct DashboardTests {
         #expect(state.missing([">new"], in: .queues).isEmpty)
     }
 
-    @Test("a problem names the key that mends it, and that key works; a read-only console names none")
+    @Test("a problem names the key that fixes it, and that key works; a read-only console names none")
     func remedies() throws {
-        var consumer = Fixture.consumers[2]
-        consumer.channelDetails?.client.given = "pay-2"
-        consumer.channelDetails?.connectionName = Fixture.peer
-        var state = try dashboard { monitor in
-            // The list of queues has no consumers: they come from the list of consumers.
-            monitor.queues.value?.items[3].consumerDetails = nil
-            monitor[.wiring].value = Wiring(bindings: [], consumers: [consumer])
-        }
+        var state = try dashboard(120, 40)
         #expect(
             state.box(.attention)[1...2] == [
-                ">✖ audit drops 12/s: no queue b bind", "▲ payments pay-2 holds 10 of 10 and does not ack >60s x close",
+                ">✖ audit drops 12/s as unroutable: it has no binding >4m b bind",
+                "▲ payments no ack for 4m from Bunny 10.0.4.19:50000, which holds 10 messages; 211 ready >4m x close",
             ])
         _ = state.press(["j", "x"])
-        #expect((state.dialog as? ConfirmDialog)?.mutation.target.name == Fixture.peer)
+        #expect((state.dialog as? ConfirmDialog)?.mutation.target.name == Fixture.channels[2].connectionName)
         let barred = try Fixture.console(monitor: Fixture.objects(), isReadOnly: true, panel: .overview)
-        #expect(barred.box(.attention)[1].hasSuffix("enter open"))
+        #expect(barred.box(.attention)[1].hasSuffix(">4m"))
     }
 
     @Test("a stuck consumer whose queue is full is one line with both", arguments: ["reject-publish", "drop-head"])
@@ -153,124 +148,75 @@ struct DashboardTests {
         var queue = Fixture.stalled(ready: 5_000)
         queue.arguments = ["x-max-length": 5_000, "x-overflow": .string(overflow)]
         let state = try Fixture.console(monitor: Fixture.monitor(queues: [queue]), panel: .overview)
-        let line = "pay-2 does not ack; full: \(overflow == "drop-head" ? "drops" : "refuses") ~2.0/s"
-        #expect(state.attention.items.map(\.brief) == [line] && state.missing([line], in: .attention).isEmpty)
+        let line = try #require(state.verdict.alarms.first)
+        #expect(state.alarms == ["stuck-consumer payments"] && line.effects.map(\.kind) == [.queueFull])
+        #expect(line.severity == (overflow == "drop-head" ? .critical : .warning))
+        #expect(state.box(.attention)[2].contains(overflow == "drop-head" ? "drops its oldest" : "refuses 2.0/s"))
     }
 
-    @Test("dead letters are called so, and the key of their line sends them back; a delay queue's target has none")
+    @Test("old dead letters are no alarm, and the key of their line sends them back")
     func deadLetters() throws {
-        func console(isDelay: Bool) throws -> ConsoleState {
-            try dashboard { monitor in
-                monitor.queues.value?.items[1].arguments = ["x-dead-letter-exchange": "dlx", "x-message-ttl": 5_000]
-                monitor.queues.value?.items[1].consumers = isDelay ? 0 : 3
-                let binding = BindingInfo(vhost: "/", source: "dlx", destination: Fixture.names[4], routingKey: "")
-                monitor[.wiring].value = Wiring(bindings: [binding], consumers: [])
-            }
+        var state = try dashboard { monitor in
+            monitor.queues.value?.items[1].arguments = ["x-dead-letter-exchange": "orders"]
+            let binding = BindingInfo(vhost: "/", source: "orders", destination: Fixture.names[4], routingKey: "#")
+            monitor[.wiring].value = Wiring(bindings: [binding], consumers: [])
         }
-        var state = try console(isDelay: false)
-        #expect(state.box(.attention).contains { $0.hasSuffix("57 dead letters and no consumer M send back") })
-        _ = state.press(["G", "M"])
-        #expect(state.form?.fields[1].text == "their origin" && state.form?.problem == nil)
+        #expect(state.verdict.notes.map(\.problem.kind) == [.oldDeadLetters])
+        _ = state.press(["G", .enter, "G", "M"])
+        #expect(state.panel == .diagnosis && state.form?.fields[1].text == "their origin" && state.form?.problem == nil)
         _ = state.press([.escape, "2", "/"] + Fixture.names[4].map(Key.character) + [.enter, "M"])
         #expect(state.panel == .queues && state.form?.fields[1].text == "their origin")
-        #expect(try console(isDelay: true).missing(["57 ready and no consumer M move"], in: .attention).isEmpty)
     }
 
     @Test("a problem counts from when it appeared, and one that was there before is marked as older")
     func since() throws {
-        var state = try dashboard()
-        state.receive(at: 100) { $0.nodes.value?[1].diskFreeAlarm = true }
-        state.receive(at: 130) { _ in }
-        let ages = state.attention.items.map { state[OverviewPanel.self].clock.age(of: $0, at: state.now) }
-        #expect(ages == [">70s", ">70s", "30s", ">70s"])
+        var (monitor, examiner) = (Fixture.objects(), Examiner())
+        examiner.examine(&monitor)
+        monitor.time = .seconds(100)
+        monitor.nodes.value?[1].diskFreeAlarm = true
+        examiner.examine(&monitor)
+        let ages = Verdict(monitor.problems).alarms.map { $0.problem.age(at: .seconds(130)) }
+        #expect(ages.first == "30s" && ages.dropFirst().allSatisfy { $0?.hasPrefix(">5m") == true }, "\(ages)")
     }
 
-    @Test("while a filter hides queues the header says so, and their problems keep their ages")
+    @Test("a filter hides no problem")
     func filtered() throws {
         var state = try dashboard()
-        let whole = state.monitor
-        state.receive(at: 100) { monitor in
-            monitor.listedQueues.nameFilter = "none"
-            monitor.queues.value = Page(items: [], page: 1, pageSize: 500, filteredCount: 0, totalCount: 9)
-        }
-        #expect(state.lines[0].contains(" filtered "))
-        state.receive(at: 130) { ($0.listedQueues, $0.queues.value) = (whole.listedQueues, whole.queues.value) }
-        let ages = state.attention.items.map { state[OverviewPanel.self].clock.age(of: $0, at: state.now) }
-        #expect(ages == [">70s", ">70s", ">70s"] && !state.lines[0].contains("filtered"))
+        let (alarms, header) = (state.alarms, state.lines[0])
+        state.enter(text: "2/none")
+        #expect(state.queues.rows.isEmpty && state.alarms == alarms && state.lines[0] == header)
     }
 
-    @Test("one cause is one line: a node with its queues and channels, an exchange with its publisher")
+    @Test("one cause is one line: a node with its queues, an exchange with its publisher")
     func causes() throws {
         let state = try dashboard { monitor in
             monitor.nodes.value?[0].running = false
             for place in 0...2 { monitor.queues.value?.items[place].state = "down" }
-            monitor.channels.value?.items[0].messageStats?.confirm = Measured(49_200, rate: 0)
             monitor.channels.value?.items[1].messageStats?.dropUnroutable = Measured(700, rate: 12)
         }
-        #expect(
-            state.attention.items.map(\.brief) == [
-                "drops 12/s from order-taker: no queue", "pay-2 holds 10 of 10 and does not ack",
-                "down; 3 queues are unavailable", "57 ready and no consumer",
-            ])
-    }
-
-    @Test("the problem of a channel has not ended when an exchange explains it, but when its messages arrive")
-    func explainedProblem() throws {
-        var state = try dashboard()
-        func ends(at times: [Int], dropped: Double, hasExchanges: Bool) -> [Bool] {
-            for time in times {
-                state.receive(at: time) { monitor in
-                    monitor.channels.value?.items[1].messageStats?.dropUnroutable = Measured(700, rate: dropped)
-                    if !hasExchanges { monitor.exchanges.sampledAt = .zero }
-                }
-            }
-            let events = state[EventsPanel.self].events.filter { $0.subject.hasPrefix("order-taker") }
-            return events.map { $0.text.hasPrefix("ended") }
-        }
-        #expect(ends(at: [100], dropped: 12, hasExchanges: false) == [false])
-        #expect(ends(at: [120, 140, 160], dropped: 12, hasExchanges: true) == [false])
-        #expect(ends(at: [180, 200], dropped: 0, hasExchanges: true) == [false, true])
-    }
-
-    @Test("a consumer is not blamed for the messages that another client has fetched", arguments: [0, 5])
-    func heldByAnother(ready: Int) throws {
-        var queue = Fixture.stalled(ready: ready)
-        queue.messagesUnacknowledged = 92
-        let state = try Fixture.console(monitor: Fixture.monitor(queues: [queue]), panel: .overview)
-        #expect(state.attention.items.map(\.brief) == (ready == 0 ? [] : ["pay-2 holds 10 of 10 and does not ack"]))
+        #expect(state.alarms == ["node-down rabbit@mq-1", "unroutable audit", "stuck-consumer payments"])
+        #expect(state.verdict.alarms.map(\.effects.count) == [3, 0, 0])
+        #expect(state.verdict.alarms[1].problem.cause.clients.map(\.name) == ["order-taker"])
     }
 
     @Test("the header sums the problems up on every panel, and is green only without any")
     func header() throws {
         var state = try dashboard(120, 40) { monitor in
             monitor.capabilities?.user = EndpointUser(name: "ops", tags: [.monitoring])
-            monitor.overview.value?.messageStats.dropUnroutable = Measured(700, rate: 12)
         }
         #expect(state.lines[0].hasPrefix(" http://mq.example:15672  RabbitMQ 3.10.8  ops  vhost:all  nodes 3/3 "))
-        #expect(state.lines[0].hasSuffix(" ✖ 1 losing  ▲ 2 stuck  ● live 5s"))
+        #expect(state.lines[0].hasSuffix(" ✖ 1 critical  ▲ 2 warnings  ● live 5s"))
         _ = state.press(["6"])
         state.receive(at: 120) { ($0.exchanges.sampledAt, $0.channels.sampledAt) = (.seconds(60), .seconds(60)) }
-        #expect(state.lines[0].contains("✖ 1 losing  ▲ 2 stuck"), "the exchanges are not polled here")
+        #expect(state.lines[0].contains("✖ 1 critical  ▲ 2 warnings"), "the exchanges are not polled here")
         state.receive(at: 125) { monitor in
             monitor.exchanges.value = nil
             monitor.overview.value?.messageStats.dropUnroutable = nil
             monitor.queues.value = Page(whole: [Fixture.stub("calm")])
         }
         #expect(state.lines[0].contains("✓ no problems"))
-        state.receive(at: 130) { $0.queues.value?.totalCount = 900 }
+        state.receive(at: 130) { $0.overview.value?.ratesMode = "none" }
         #expect(state.lines[0].contains("  no problem seen"))
-    }
-
-    @Test("the header counts late confirms on a panel without channels, which are then requested seldom")
-    func lateConfirms() throws {
-        var rig = try CountingRig { $0.queues.removeLast($0.queues.count - 1) }
-        rig.type("12")
-        #expect(!rig.state.lines[0].contains("▲"))
-        (rig.channels, rig.asked) = ([Fixture.channels[0]], [])
-        rig.channels[0].messageStats?.confirm = Measured(49_200, rate: 0)
-        rig.channels[0].messageStats?.publish = Measured(49_237, rate: 0)
-        rig.pass(26)
-        #expect(rig.state.lines[0].contains("▲ 1") && rig.asked.count { $0.resource == .list(.channels) } == 1)
     }
 
     @Test("on LavinMQ 2.9.1, which counts only the frames of confirms, nothing is said to wait or to be refused")
@@ -335,6 +281,7 @@ struct DashboardTests {
     func many() throws {
         var rig = try CountingRig { rig in
             rig.queues[3] = Fixture.stalled(ready: 3)
+            rig.problems = Fixture.monitor(queues: [rig.queues[3]]).examined.problems
             rig.queues[5] = Fixture.queue("hot", "classic", ready: 0, unacked: 0, rates: (900, 900, 900), consumers: 1)
         }
         rig.type("1")

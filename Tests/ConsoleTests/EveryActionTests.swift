@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Terminal
 import Testing
@@ -92,6 +93,9 @@ struct ActionCheck {
         case .chartSpan:
             _ = press()
             #expect(state[OverviewPanel.self].span == .tenMinutes)
+        case .mute:
+            _ = state.press(["1", "j", "i", .enter])
+            #expect(state.verdict.muted.map(\.problem.subject.name) == ["payments"])
         case .pause: #expect(press() == [.monitor(.pause(true))])
         case .refresh: #expect(press() == [.monitor(.refresh)])
         case .interval: #expect(press() == [.monitor(.setInterval(.seconds(2)))])

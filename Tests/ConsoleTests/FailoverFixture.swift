@@ -131,11 +131,13 @@ enum FailoverFixture {
         var state = ConsoleState(
             settings: settings, monitor: first, size: Size(columns: columns, rows: rows), panel: panel)
         state.failover.faultedNodes = ["warren2"]
+        var examiner = Examiner()
         for time in stride(from: 9_500, through: now, by: 250) {
             var next = monitor(now: time, change)
             next.recording = state.monitor.recording
             if time > 9_500 { next.recording.merge(answer(now: time)) }
             change(&next)
+            examiner.examine(&next)
             _ = state.update(.monitor(next), at: next.time)
         }
         return state

@@ -138,7 +138,7 @@ func firstPoll() throws {
     monitor.recording.merge(timeline)
     monitor.watched = [QueueID(vhost: "/", name: "mail")]
     let lines = Snapshot(
-        of: monitor, settings: ConsoleSettings(themes: try ThemeLibrary(wanted: nil, environment: [:])),
+        of: monitor.examined, settings: ConsoleSettings(themes: try ThemeLibrary(wanted: nil, environment: [:])),
         size: Size(columns: 80, rows: 24), panel: .failover
     ).text.split(separator: "\n")
     #expect(lines[0].contains("✖ rabbit@mq-2 down  "))
@@ -159,7 +159,7 @@ func firstLookAlone() throws {
     monitor.recording.merge(timeline, isPolled: true)
     monitor.watched = monitor.recording.queues.map(\.id)
     let lines = Snapshot(
-        of: monitor, settings: ConsoleSettings(themes: try ThemeLibrary(wanted: nil, environment: [:])),
+        of: monitor.examined, settings: ConsoleSettings(themes: try ThemeLibrary(wanted: nil, environment: [:])),
         size: Size(columns: 80, rows: 24), panel: .failover
     ).text.split(separator: "\n")
     func cells(_ name: String) -> String? {

@@ -52,7 +52,7 @@ enum Fixture {
         settings.keys = keys
         settings.lock = lock
         var state = ConsoleState(
-            settings: settings, monitor: monitor, size: Size(columns: columns, rows: rows), panel: panel)
+            settings: settings, monitor: monitor.examined, size: Size(columns: columns, rows: rows), panel: panel)
         _ = state.update(.tick, at: .seconds(60))
         return state
     }
@@ -101,6 +101,7 @@ enum Fixture {
         consumer.prefetchCount = 10
         consumer.ackRequired = true
         consumer.channelDetails = ChannelDetails(number: 1, user: "pay", peerHost: "10.0.4.17", peerPort: 50_112)
+        consumer.channelDetails?.connectionName = peer
         queue.consumerDetails = [consumer]
         return queue
     }

@@ -14,7 +14,7 @@ func listAt80() throws {
     let frame = state.render()
     #expect(
         (0...16).map(frame.line).joined(separator: "\n") == """
-             mq.example:15672  RabbitMQ 3.10.8  vhost:all  nodes 3/3      ▲ 2 stuck  ● live
+             mq.example:15672  RabbitMQ 3.10.8  vhost:all  nodes 3/3   ▲ 2 warnings  ● live
              1 Overview  2[Queues] 3 Exchanges  4 Connections  6 Nodes  7 Failover  o More
             ╭─ 9 queues ──────────────────────────────────────── ready 31.2k  unacked 212 ─╮
             │ NAME                   TYPE     STATE    READY▼  UNACKED   IN/s  OUT/s  CONS │
@@ -22,15 +22,15 @@ func listAt80() throws {
             │ orders.eu              quorum   running    1900       96    820    818     3 │
             │ orders.us              quorum   running     640       41    610    612     3 │
             │>payments               classic  running     211   10/10!    2.0      0     1 │
-            │ orders.eu.d…ead-letter classic  running      57        0      0      0    0! │
+            │ orders.eu.d…ead-letter classic  running      57        0      0      0     0 │
             │ audit.tx               classic  running      12        3     88     88     1 │
             │ mail                   classic  running       4       12    240    239     1 │
             │ amq.gen-7fQ…z0Lk3vB9wA classic  idle          0        0      0      0     1 │
             │ reports                –        –             –        –      –      –     – │
             ╰──────────────────────────────────────────────────────────────────────────────╯
             ╭─ payments ───────────────────────────────────────────────────────────────────╮
-            │ payments: prefetch 10 is full, no ack for 60s. Blocked until pay-2 acks or   │
-            │ disconnects. Growing by 2.0/s: consumers can't keep up.                      │
+            │ payments: no ack for 4m from 10.0.4.17:50112, which holds 10 messages; 211   │
+            │ ready.                                                                       │
             """)
     #expect(state.texts[18] == "Ready 211 Unacked 10 In 2.0/s Out 0/s" && state.lines[22].isEmpty)
     #expect(state.lines[23] == " enter open  c declare  p purge  ^d delete  / filter  s sort     ? help  q quit")

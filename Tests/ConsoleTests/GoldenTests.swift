@@ -13,7 +13,8 @@ struct Screens {
 
     /// The panels, their details and the dialogs, each by the keys that lead to it from its panel.
     static let all: [(name: String, panel: PanelID, keys: [Key])] = [
-        ("overview", .overview, []), ("queues", .queues, ["j", "j", "j"]),
+        ("overview", .overview, []), ("diagnosis", .diagnosis, []), ("why", .overview, ["j", .enter]),
+        ("queues", .queues, ["j", "j", "j"]),
         ("queue", .queues, ["j", "j", "j", .enter]), ("queue bindings", .queues, ["j", "j", "j", .enter, .tab]),
         ("exchanges", .exchanges, ["j", "j"]), ("exchange", .exchanges, ["j", "j", "j", .enter]),
         ("connections", .connections, []), ("connection", .connections, ["j", .enter]),

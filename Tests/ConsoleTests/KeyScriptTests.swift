@@ -87,7 +87,7 @@ private func consoleOnLargeBroker() throws -> ConsoleState {
 func localFilter() throws {
     var state = try Fixture.console()
     #expect(lists(state.press(["/", "m", "a", "i", .enter])).map(\.nameFilter) == [""])
-    #expect(state.lines[0].contains("▲ 2 stuck") && state.lines[2].contains("1 of 9 queues  with \"mai\""))
+    #expect(state.lines[0].contains("▲ 2 warnings") && state.lines[2].contains("1 of 9 queues  with \"mai\""))
 }
 
 @Test("a filter previews what is loaded and asks a large broker on Enter")
@@ -342,7 +342,7 @@ func escapeNeverQuits() throws {
 func problems() throws {
     var state = try Fixture.console()
     _ = state.press(["!"])
-    #expect(state.queues.rows.map(\.ref.name) == ["payments", "orders.eu.de.retail.dead-letter"])
+    #expect(state.queues.rows.map(\.ref.name) == ["payments", "invoices"])
     #expect(state.lines[2].contains("only problems"))
     _ = state.press([.escape])
     #expect(state.queues.rows.count == 9)

@@ -144,13 +144,13 @@ import Testing
         #expect(after[2, 0].style == before[2, 0].style)
     }
 
-    @Test("in a list a name is red where messages are lost, and amber where they are stuck")
+    @Test("in a list a name is red where messages are lost, and amber where they wait")
     func namesOfProblems() throws {
         let monitor = Fixture.objects {
             $0.channels.value?.items[1].messageStats?.dropUnroutable = Measured(9, rate: 3)
         }
         let names: [(PanelID, String, ThemeRole)] = [
-            (.exchanges, "audit", .critical), (.channels, "order-taker (2)", .critical),
+            (.exchanges, "audit", .critical), (.connections, "order-taker", .critical),
             (.queues, "payments", .warning),
         ]
         for (panel, name, role) in names {

@@ -1,4 +1,5 @@
 import Config
+import Diagnosis
 import ManagementModel
 import Pagination
 import Terminal
@@ -17,7 +18,7 @@ struct CountingRig {
     var source = QueueCounts.Source.prometheus(nodes: ["rabbit@mq-1"])
     var missing: [QueueCounts.Missing] = []
     var kept: [KeptSample] = []
-    var channels: [ChannelInfo] = []
+    var problems = ProblemLog()
     /// Every request so far.
     var asked: [Poller.Request] = []
     private var core: MonitorCore
@@ -75,6 +76,7 @@ struct CountingRig {
                 events.append(.finished(request.id, answer(request)))
             }
         }
+        core.state.problems = problems
         handle(.monitor(core.state))
     }
 
@@ -90,7 +92,6 @@ struct CountingRig {
             overview.objectTotals.queues = queues.count
             return .success(overview)
         case .nodes: return .success(Fixture.nodes)
-        case .list(.channels): return .success(Page(whole: channels))
         case .vhosts: return .success([VhostInfo(name: "/"), VhostInfo(name: "test")])
         case .queues:
             if let page = parameters as? QueuePageRequest {
@@ -115,17 +116,17 @@ struct CountingRig {
     }
 }
 
-@Test("many queues are counted every 5 s, and only the rows on the screen and some others are read in full")
+@Test("many queues are counted every 5 s, and only the rows on the screen are read in full")
 func manyQueuesAreCounted() throws {
     var rig = try CountingRig()
     #expect(rig.names.prefix(2) == ["q1999", "q1998"] && rig.names.count == 500)
-    #expect(rig.state.lines[2].contains("1–500 of 2,000 queues") && rig.state.lines[2].contains("rates 1.0s old"))
+    #expect(rig.state.lines[2].contains(/1–500 of 2,000 queues.*rates 0.5s old/))
     #expect(rig.state.lines[2].contains("ready \(Figures.count(1_999_000))"), "of all queues, not of the page")
     rig.asked = []
     rig.pass(10)
     let onScreen = rig.state.listLayout.rowCount
     #expect(rig.censuses == 2 && rig.pages == 0)
-    #expect(rig.rowsRead.count == 2 * (onScreen + PollingLimits.otherRows))
+    #expect(rig.rowsRead.count == 2 * onScreen)
     #expect(rig.rowsRead.count { $0 == "q1999" } == 2)
 }
 
@@ -183,18 +184,17 @@ func rowsAreReadOnTheScreen() throws {
     #expect(rig.state.queues.selectedRow?.queue?.rate(\.publish) == 7)
 }
 
-@Test("problems off the screen are found in turn, and a delay queue is none before or after it was read")
-func problemsOffTheScreen() throws {
+@Test("only problems lists those of all pages, and reads their rows")
+func problemsOffThePage() throws {
     var rig = try CountingRig { rig in
-        (rig.queues[1_600].consumers, rig.queues[1_601].consumers) = (0, 0)
-        rig.queues[1_601].messageStats = nil
-        rig.queues[1_601].arguments = ["x-message-ttl": .integer(5_000), "x-dead-letter-exchange": .string("later")]
-        rig.queues[1_700] = Fixture.stalled(ready: 1_700)
+        rig.queues[3] = Fixture.stalled(ready: 3)
+        rig.problems = Fixture.monitor(queues: [rig.queues[3]]).examined.problems
     }
     rig.type("!")
-    #expect(rig.names.isEmpty && rig.text.contains("450 not checked yet"))
-    rig.pass(50)
-    #expect(rig.names == ["payments", "q1600"] && !rig.text.contains("not checked yet"))
+    rig.pass(6)
+    #expect(rig.names == ["payments"] && rig.state.queues.selectedRow?.queue?.rate(\.publish) == 2)
+    rig.type("!")
+    #expect(rig.names.count == 500)
 }
 
 @Test("a node without metrics is named, and a question before a purge tells how old its counts may be")
@@ -203,8 +203,6 @@ func missingNode() throws {
     #expect(rig.state.lines[2].contains("no metrics: ") && rig.state.lines[2].contains("mq-2"))
     rig.type(" p")
     #expect(rig.text.contains("31s"))
-    rig.press([.escape, "1"])
-    #expect(rig.text.contains(/rabbit@mq-2 +gives no metrics \(connection refused\)/))
 }
 
 @Test("without Prometheus the order is refreshed seldom, and the rows on the screen every 5 s")
@@ -282,15 +280,4 @@ func uncheckedMarks() throws {
     var rig = try CountingRig { for place in $0.queues.indices { $0.queues[place].messagesReady = 0 } }
     rig.type("*p")
     #expect(rig.text.contains("queues not checked yet"))
-}
-
-@Test("an empty queue off the screen is read in its turn, and its problem at the start does not ring the bell", .long)
-func emptyQueueIsChecked() throws {
-    var rig = try CountingRig { rig in
-        for place in rig.queues.indices { (rig.queues[place].messagesReady, rig.queues[place].messages) = (0, 0) }
-        for place in rig.queues.indices { rig.queues[place].state = "minority" }
-        rig.state.problems = ProblemWatch(Notify(), since: .zero)
-    }
-    rig.pass(120)
-    #expect(rig.state.queues.rows.allSatisfy { $0.isProblem } && rig.state.status == nil)
 }

@@ -14,6 +14,7 @@ extension Fixture {
                 sample.interval = .seconds(5)
                 return sample
             }
+            monitor.overview.value?.messageStats.dropUnroutable = Measured(720, rate: 12)
             monitor.exchanges = sample(Page(whole: exchanges))
             monitor.connections = sample(Page(whole: connections))
             monitor.channels = sample(Page(whole: channels))
@@ -107,6 +108,7 @@ extension Fixture {
         consumer.prefetchCount = channel.prefetchCount
         consumer.activityStatus = "up"
         consumer.channelDetails = channel.connectionDetails
+        consumer.channelDetails?.connectionName = channel.connectionName
         consumer.channelDetails?.name = channel.name
         consumer.channelDetails?.number = channel.number
         consumer.channelDetails?.user = channel.user

@@ -41,22 +41,10 @@ func exchangesAt80() throws {
             EXCHANGE▲ TYPE FEATURES ALTERNATE IN/s OUT/s IN
             (default) direct D 240 240 14.4k
             amq.topic topic D – – –
-            >audit fanout D 12 0! 720
+            >audit fanout D 12 0 720
             orders topic D AE orders.unroute 820 1640 49.2k
             """)
-    #expect(state.lines.contains { $0.hasPrefix(" audit: 12/s are published here and reach no queue") })
-}
-
-@Test("direct replies and delayed messages are not called dropped, though no exchange counts them as routed")
-func notDropped() {
-    func isProblem(_ name: String, _ type: String) -> Bool {
-        var exchange = ExchangeInfo(vhost: "/", name: name)
-        exchange.type = type
-        exchange.publishIn = Measured(720, rate: 12)
-        return ExchangeRows.row(exchange, showsVhost: false).isProblem
-    }
-    #expect(isProblem("audit", "fanout"))
-    #expect(!isProblem("", "direct") && !isProblem("later", "x-delayed-message"))
+    #expect(state.lines.contains { $0.hasPrefix(" audit: drops 12/s as unroutable: it has no binding") })
 }
 
 @Test("connections at 80×24")
@@ -83,7 +71,7 @@ func channelsAt80() throws {
             order-taker (1) orders C 100 96 37 820 818 818
             order-taker (2) orders - 100 0 - 360 - 0
             """)
-    #expect(state.lines.contains { $0.contains("prefetch is full, no acks arrive") })
+    #expect(state.lines.contains { $0.contains("payments: no ack for 4m") })
 }
 
 @Test("every panel and every detail is drawn at every size, and whatever key is pressed", .integration)
@@ -262,8 +250,8 @@ func overview() throws {
     _ = state.update(.resize(Size(columns: 120, rows: 40)), at: state.now)
     let text = state.render().text
     #expect(text.contains("no confirms: order-taker, 360/s"))
-    #expect(text.contains(/▲ payments +pay-2 holds 10 of 10 and does not ack/))
-    #expect(text.contains(/✖ audit +drops 12\/s: no queue/))
+    #expect(text.contains(/▲ payments +no ack for 4m from Bunny 10.0.4.19:50000, which holds 10/))
+    #expect(text.contains(/✖ audit +drops 12\/s as unroutable/))
 }
 
 @Test("a vhost is picked from those there are, and 0 lists all again")

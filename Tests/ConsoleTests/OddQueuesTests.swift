@@ -11,8 +11,8 @@ private func waiting(_ name: String, _ type: String = "classic", _ arguments: [S
     return queue
 }
 
-private func words(_ queue: QueueInfo, _ change: (inout MonitorState) -> Void = { _ in }) throws -> RowWords {
-    RowWords(QueueRow(listed: queue, try Fixture.console(monitor: Fixture.monitor(change, queues: [queue]))))
+private func words(_ queue: QueueInfo) throws -> RowWords {
+    RowWords(QueueRow(queue, QueueContext(try Fixture.console(monitor: Fixture.monitor(queues: [queue])))))
 }
 
 private func texts(_ lines: [ObjectDetail.Line]) -> [String] {
@@ -47,29 +47,10 @@ struct OddQueuesTests {
         var queue = Fixture.stalled(ready: 20)
         var other = ConsumerInfo(consumerTag: "pay-3")
         (other.prefetchCount, other.ackRequired, other.active) = (10, true, false)
+        other.channelDetails = ChannelDetails(number: 1, user: "pay", peerHost: "10.0.4.18", peerPort: 50_113)
         queue.consumerDetails?.append(other)
-        #expect(try words(queue).text.hasPrefix("payments: prefetch 10 is full") && words(queue).text.contains("pay-2"))
-    }
-
-    @Test("a queue that collects the broker's log says so, and is a problem only without a limit")
-    func log() throws {
-        func bound(_ monitor: inout MonitorState) {
-            monitor[.logQueues] = Sample(value: [QueueID(vhost: "/", name: "log")])
-        }
-        let limited = try words(waiting("log", "classic", ["x-max-length": 18]), bound)
-        #expect(limited.text == "log: collects the broker's log. Each request of this console may add a line.")
-        #expect(limited.role == .text)
-        let endless = try words(waiting("log"), bound)
-        #expect(endless.text.hasPrefix("log: collects the broker's log without a consumer or a limit."))
-        #expect(endless.role == .warning)
-    }
-
-    @Test("an exchange that keeps its recent messages for later bindings does not drop them")
-    func recentHistory() {
-        var exchange = Fixture.exchanges[2]
-        #expect(ExchangeRows.dropsAll(exchange))
-        exchange.type = "x-recent-history"
-        #expect(!ExchangeRows.dropsAll(exchange))
+        queue.consumers = 2
+        #expect(try words(queue).text.hasPrefix("payments: no ack for 4m from 10.0.4.17:50112, which holds 10"))
     }
 
     private static let flaws:

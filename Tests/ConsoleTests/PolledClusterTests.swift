@@ -91,7 +91,7 @@ struct PolledClusterTests {
         cluster.stop(3)
         cluster.poll()
         text = try cluster.console().flowingText
-        #expect(text.contains("mq-3 stopped for maintenance between") && text.contains("✖ mq-3 stopped"))
+        #expect(text.contains("mq-3 stopped for maintenance between") && text.contains("▲ mq-3 stopped"))
         #expect(try cluster.word(of: "mq-3") == "stopped")
         let row = try #require(try cluster.console(.nodes).list.rows.last)
         #expect(row.words.hasPrefix("mq-3: stopped on purpose") && row.role == .warning)

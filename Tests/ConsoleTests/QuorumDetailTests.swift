@@ -27,7 +27,7 @@ private func opened(_ queues: [QueueInfo], _ change: (inout MonitorState) -> Voi
 private func delayedMessages() throws {
     var state = try opened(retrying)
     _ = state.press([.backTab])
-    #expect(state.targetRow?.findings == [.retrying(count: 7)] && state.targetRow?.isProblem == false)
+    #expect(state.targetRow?.isProblem == false)
     for text in [
         "delayed 7 next retry 2026-12-26 05:40:19 UTC", "delivery limit 5 retries, then the message is dropped",
         "delayed retry 2.0s to 30s after every return",
@@ -65,15 +65,6 @@ private func priorities() throws {
 }
 
 @Test(
-    "dead letters are a problem if they are many or the queue stands still",
-    arguments: [(4, 0.0, true), (4, 2.5, false), (33, 2.5, true), (0, 0.0, false)])
-private func deadLetterBacklog(count: Int, change: Double, isProblem: Bool) throws {
-    let fields = #""arguments":{"x-dead-letter-exchange":"dlx"},"messages_details":{"rate":\#(change)},"messages_dlx":"#
-    let state = try opened(queue(fields + "\(count)"))
-    #expect(state.targetRow?.findings == (isProblem ? [.deadLetters(count: count, target: "exchange dlx")] : []))
-}
-
-@Test(
     "a member lags if it is far behind or silent, not because it was asked a moment earlier",
     arguments: [
         ("59990", nil), ("8000", "Member b is 52,000 log entries behind. If one more member fails, confirms stop."),
@@ -89,7 +80,8 @@ private func laggingMember(written: String, sentence: String?) throws {
             """#)
         monitor.detail = Sample(value: detail, sampledAt: .seconds(60))
     }
-    #expect(state.targetRow?.findings.first { $0.severity > .notice }?.sentence == sentence)
+    let words = RowWords(try #require(state.targetRow), replicas: state.monitor.detail.value?.replicas ?? [])
+    #expect(words.more == sentence && (words.role == .warning) == (sentence != nil))
 }
 
 // MARK: AMQP 1.0
@@ -150,12 +142,11 @@ extension ConsoleState {
     }
 }
 
-@Test("the queue of a tail is no problem while it holds its deliveries")
-func tailIsNotStuck() {
+@Test(
+    "the queue of a tail is no problem while it holds its deliveries",
+    arguments: ["payments", TailOrder.queuePrefix + "1f"])
+func tailIsNotStuck(name: String) throws {
     var queue = Fixture.stalled(ready: 5)
-    queue.consumers = 0
-    let seen = Fixture.monitor().history.queue(queue.id)
-    #expect(QueueRow(queue, seen: seen).isProblem)
-    queue.name = TailOrder.queuePrefix + "1f"
-    #expect(!QueueRow(queue, seen: seen).isProblem)
+    queue.name = name
+    #expect(try Fixture.console(monitor: Fixture.monitor(queues: [queue])).alarms.isEmpty == (name != "payments"))
 }

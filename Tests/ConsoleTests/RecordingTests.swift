@@ -8,9 +8,9 @@ import Testing
 
 /// A console that has seen four refreshes, five seconds apart from 00:01:05 on, with a memory alarm in the third.
 private func watched() throws -> ConsoleState {
-    var state = try Fixture.console()
+    var (state, examiner) = (try Fixture.console(), Examiner())
     for step in 1...4 {
-        let monitor = Fixture.monitor { monitor in
+        var monitor = Fixture.monitor { monitor in
             monitor.time = .seconds(60 + 5 * step)
             (monitor.overview.sampledAt, monitor.queues.sampledAt) = (monitor.time, monitor.time)
             monitor.queues.value?.items[0].messagesReady = 1_000 * step
@@ -19,6 +19,7 @@ private func watched() throws -> ConsoleState {
             connection.clientProperties = ["connection_name": .string("shop"), "token": .string("hunter2")]
             monitor.connections.value = Page(whole: [connection])
         }
+        examiner.examine(&monitor)
         _ = state.update(.monitor(monitor), at: monitor.time)
     }
     return state
@@ -120,40 +121,6 @@ private func watched() throws -> ConsoleState {
         for part in ["| 00:01:15.0 |", "ended: memory alarm", "| Messages ready |", "Not counted: no probe ran."] {
             #expect(report.contains(part), "\(report)")
         }
-    }
-
-    @Test("a problem ends when its queue is seen mended, empty or gone, not when the queue leaves the page")
-    func endOfProblem() throws {
-        func queue(_ name: String, consumers: Int) -> QueueInfo {
-            Fixture.queue(name, "classic", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: consumers)
-        }
-        /// Whether each event of the queue "left" is an end. From the second refresh on, the page has a sound queue.
-        func ends(listing name: String, of total: Int, counted ready: Int? = nil, returns: Bool = false) throws
-            -> [Bool]
-        {
-            var state = try Fixture.console()
-            for step in 1...20 {
-                let items = [
-                    step == 1 || returns && step == 20 ? queue("left", consumers: 0) : queue(name, consumers: 1)
-                ]
-                var monitor = state.monitor
-                monitor.time = .seconds(60 + 5 * step)
-                monitor.queues = Sample(
-                    value: Page(items: items, page: 1, pageSize: 1, filteredCount: total, totalCount: total),
-                    sampledAt: monitor.time)
-                if let ready, step > 1 {
-                    let entry = QueueCounts.Entry(queue("left", consumers: 0).id, ready: ready, unacknowledged: 0)
-                    monitor.counted = CountedQueues(QueueCounts(entries: [entry], source: .prometheus(nodes: [])))
-                }
-                _ = state.update(.monitor(monitor), at: monitor.time)
-            }
-            return state[EventsPanel.self].events.filter { $0.subject == "left" }.map { $0.text.hasPrefix("ended") }
-        }
-        #expect(try ends(listing: "left", of: 2) == [false, true])
-        #expect(try ends(listing: "other", of: 1) == [false, true])
-        #expect(try ends(listing: "other", of: 2, counted: 0) == [false, true])
-        #expect(try ends(listing: "other", of: 2, counted: 5) == [false])
-        #expect(try ends(listing: "other", of: 2, returns: true) == [false])
     }
 
     @Test("events and the user's actions survive a restart, each with its broker; a demo begins without")

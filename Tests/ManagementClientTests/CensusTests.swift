@@ -48,6 +48,21 @@ import Testing
         #expect(entries == [entry("grüße,x=y", "a@h", 6), entry("say \"hi\"} 1\n\\", "a@h", 5)] && problem == nil)
     }
 
+    @Test(
+        "the deliveries of all nodes are added up, and those of a deleted queue, which RabbitMQ 4.3.6 keeps, are left out"
+    )
+    func deliveries() {
+        let nodes = [["orders": 5], [:]].map { leads in
+            let counters = ["orders", "deleted"].map {
+                #"rabbitmq_detailed_queue_messages_acked_total{vhost="/",queue="\#($0)"} 4"# + "\n"
+            }
+            let entries = read(counters.joined() + Self.metrics(node: "a@h", leads: leads)).entries
+            return MetricsScraper.NodeMetrics(node: "a@h", entries: entries, replyTime: .zero)
+        }
+        #expect(
+            QueueCounts(nodes).entries.map { "\($0.id.name) \($0.ready ?? 0) \($0.settled ?? 0)" } == ["orders 5 8"])
+    }
+
     @Test("LavinMQ's metrics have other names, another order of labels, and no escapes")
     func lavinMQ() {
         let (entries, _) = read(#"lavinmq_detailed_queue_messages_ready{queue="a "b" \n", vhost="/"} 3"# + "\n")

@@ -1,16 +1,6 @@
 import ManagementModel
 import Topology
 
-/// Where the dead letters with one routing key go.
-struct DeadLetterRoute {
-    /// Nil if the keys of the messages cannot be known.
-    let key: String?
-    /// The names of the queues; nil if they cannot be known.
-    let queues: [String]?
-
-    func queueIDs(in vhost: String) -> [QueueID] { (queues ?? []).map { QueueID(vhost: vhost, name: $0) } }
-}
-
 /// The rules about dead-letter exchanges (RabbitMQ, "Dead Letter Exchanges").
 extension Auditor {
     /// The longest cycle of dead-letter queues that is found.
@@ -19,12 +9,8 @@ extension Auditor {
     /// The routes of a queue's dead letters. Without a dead-letter routing key a message keeps its own.
     func deadLetterRoutes(of queue: QueueFacts) -> [DeadLetterRoute] {
         guard let exchange = queue.deadLetterExchange else { return [] }
-        // A client chooses the keys if it publishes through a binding with wildcards, or if another queue dead-letters here.
-        let keys = queue.deadLetterKey.map { [$0] } ?? routing.keys(into: queue.id)
-        return keys.map {
-            DeadLetterRoute(
-                key: $0, queues: queues(from: ObjectID(vhost: queue.id.vhost, name: exchange), key: $0))
-        }
+        return routing.deadLetterRoutes(
+            of: queue.id, exchange: exchange, key: queue.deadLetterKey, limit: Self.maxRouteQueues)
     }
 
     /// `findings` are those of each queue by itself.

@@ -147,7 +147,7 @@ struct Auditor {
     }
 
     /// One exchange may lead to thousands of queues. The search ends at this many.
-    private static let maxRouteQueues = 16
+    static let maxRouteQueues = 16
 
     /// The first queues that a message with a key may reach; without a key, any message. Nil if that cannot be known:
     /// the audit must not call a path broken that may work.

@@ -32,7 +32,7 @@ extension Action {
     var namedIn: [PanelID] {
         switch naming {
         case .none: []
-        case .target: PanelID.all.filter { KeyScope.detail($0).offers(self) }
+        case .target: PanelID.all.filter { $0 != .diagnosis && KeyScope.detail($0).offers(self) }
         case .object: PanelID.all.filter { $0.name == name }
         }
     }

@@ -124,7 +124,7 @@ private final class OpenBroker {
         settings.actionLog = options.actionLog
         let client = PollingClient(
             endpoints: broker.endpoints, interval: broker.interval, visible: PanelID.overview.resources,
-            queues: settings.queues
+            queues: settings.queues, diagnosis: settings.diagnosis
         ) {
             mailbox.post(latest: .monitor($0))
         }

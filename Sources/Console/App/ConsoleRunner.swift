@@ -135,8 +135,6 @@ struct Session {
         if case .monitor(.list) = effect { awaitsPage = true }
         if case .monitor(.show(let resources)) = effect { broker.onTimeline?(resources.contains(.timeline)) }
         switch effect {
-        case .monitor(.show(let resources)) where broker.settings.notify?.pollsEverywhere == true:
-            client.send(.show(resources.union(PanelID.overview.resources)))
         case .monitor(let command): client.send(command)
         case .reread(let ticket, let mutation): reread(mutation, ticket)
         case .perform(let mutation):
@@ -216,6 +214,6 @@ struct Session {
         }
         for job in jobs.values { job.cancel() }
         workers.close()
-        state.problems = nil
+        state.bell = nil
     }
 }

@@ -1,5 +1,6 @@
 public import Config
 public import ManagementModel
+public import Monitor
 
 /// What a console starts with.
 public struct ConsoleSettings: Sendable {
@@ -21,6 +22,8 @@ public struct ConsoleSettings: Sendable {
     public var contexts: [ContextLabel] = []
     /// How to tell of a problem that appears; nil not to look for any.
     package var notify: Notify?
+    /// How the broker is diagnosed.
+    public var diagnosis = DiagnosisOptions()
     /// Whether a guided tour leads through the panels.
     public var hasTour = false
     /// What to say until the first key.

@@ -61,10 +61,10 @@ public struct ConsoleState: Sendable {
     @Indirect var others = OtherBrokers()
     /// The context that the user waits for; meanwhile keys do nothing.
     @Indirect var opening: ContextOpening?
-    /// Finds problems that appear; nil if the user is not told of them, and while another broker is on the screen.
-    @Indirect var problems: ProblemWatch?
+    /// Tells of problems that appear; nil if the user is not told of them, and while another broker is on the screen.
+    @Indirect var bell: Bell?
     /// The problems of the state on the screen.
-    @Indirect var attention = Attention()
+    @Indirect var problems = ShownProblems()
     /// The commands typed so far.
     var commandHistory = CommandHistory()
     /// The guided tour; nil if there is none or the user has hidden it.
@@ -87,7 +87,7 @@ public struct ConsoleState: Sendable {
         var gate = Gate(isReadOnly: settings.isReadOnly, lock: settings.lock)
         if settings.context?.isReadOnly == true { gate.readOnlyContext = settings.context?.name }
         self.gate = gate
-        problems = ProblemWatch(settings.notify, since: .zero)
+        bell = Bell(settings.notify)
         self.monitor = monitor
         self.size = size
         panelSize = ChromeLayout(size).panel.size
@@ -96,6 +96,7 @@ public struct ConsoleState: Sendable {
         pageRequest = settings.queues
         now = monitor.time
 
+        updateProblems()
         for panel in PanelID.all { updateList(of: panel) }
         updateOverview()
         tour = settings.hasTour ? Tour() : nil
@@ -137,8 +138,8 @@ public struct ConsoleState: Sendable {
     /// The object that actions of the open panel are about.
     var targetObject: ObjectRef? { panel.type.target(self) }
 
-    /// The selected or open row of a list, or of the overview's box that has the focus.
-    var targetInRows: ObjectRef? { panel == .overview ? targetObject : list.target }
+    /// The selected or open row of a list or of the overview's box that has the focus, or the subject of a problem.
+    var targetInRows: ObjectRef? { panel == .overview || panel == .diagnosis ? targetObject : list.target }
 
     /// Whether the broker runs in this process, so that quitting ends it.
     var isEmbedded: Bool { settings.isEmbedded || monitor.capabilities?.isEmbedded == true }

@@ -1,3 +1,4 @@
+import Diagnosis
 public import ManagementModel
 public import Monitor
 public import Terminal
@@ -17,20 +18,21 @@ public struct Snapshot: Sendable {
     public func json() throws -> String { try SnapshotDocument(state).printableJSON() }
 
     /// Asks the endpoints and draws a panel at a size. The first endpoint that answers is used. With `watching` they
-    /// are asked for so long, so that the panel has a history.
+    /// are asked for so long, so that the panel has a history. Unless it `diagnoses`, the header counts no problems.
     ///
     /// Throws the endpoint's error if none answers, or if it refuses the user or the data that the panel is about.
     /// Throws ``EndpointError/timedOut(_:after:)`` if the answers do not come in time. If other data is refused, the
     /// text shows that.
     public static func capture(
         from endpoints: [PollingClient.Endpoint], settings: ConsoleSettings, size: Size,
-        panel: PanelID = .queues, watching: Duration = .zero, timeout: Duration = .seconds(15)
+        panel: PanelID = .queues, watching: Duration = .zero, diagnoses: Bool = true, timeout: Duration = .seconds(15)
     ) async throws(EndpointError) -> Snapshot {
         let (states, publish) = AsyncStream.makeStream(of: MonitorState.self)
         let visible = panel.resources
         // One page with all figures, because there is no later refresh that would fill them in.
         let client = PollingClient(
-            endpoints: endpoints, visible: visible, queues: settings.queues, countsQueues: false, asksNodes: false
+            endpoints: endpoints, visible: visible, queues: settings.queues, countsQueues: false, asksNodes: false,
+            diagnosis: diagnoses ? settings.diagnosis : nil
         ) {
             publish.yield($0)
         }
@@ -50,7 +52,11 @@ public struct Snapshot: Sendable {
             case .unreachable(let error), .refused(let error): throw error
             case .connecting, .live, .stale: break
             }
-            if state.isComplete(for: visible), client.now - start >= watching {
+            // On a large broker it takes long to read every suspect, so the text says how many are left.
+            let hasVerdict =
+                !diagnoses || state.problems.hasLooked
+                || client.now - start >= timeout / 3 && !state.problems.notChecked.contains(.notRead)
+            if state.isComplete(for: visible), hasVerdict, client.now - start >= watching {
                 let snapshot = Snapshot(of: state, settings: settings, size: size, panel: panel)
                 if let error = panel.type.refusal(snapshot.state) { throw error }
                 return snapshot

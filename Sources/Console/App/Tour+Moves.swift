@@ -81,8 +81,8 @@ extension Tour.Step {
     /// The way to the target in the overview's focused box; nil if the box lacks the target, or it is selected.
     private func stepInBox(_ state: ConsoleState) -> Action? {
         let rows = OverviewPanel.focus(state).view(state).targets
-        guard let row = rows.firstIndex(where: { isTarget($0, state) }),
-            let selected = state.targetObject.flatMap(rows.firstIndex), row != selected
+        guard let row = rows.firstIndex(where: { state.object(at: $0).map { isTarget($0, state) } == true }),
+            let selected = OverviewPanel.selection(state).flatMap(rows.firstIndex), row != selected
         else { return nil }
         return row > selected ? .down : .up
     }

@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import MessagesModel
 import Monitor
@@ -64,7 +65,8 @@ extension ConsoleState {
     /// Whether the panel has an age in whole seconds.
     private var showsSeconds: Bool {
         monitor.counted != nil || list.opened != nil
-            || panel == .overview && self[OverviewPanel.self].clock.hasYoungProblem(at: now)
+            || [.overview, .diagnosis].contains(panel)
+                && verdict.alarms.contains { now / .seconds(1) - $0.problem.begin < 100 }
     }
 
     /// Whether nothing waits for a time, so that the screen needs to change only with the answers.
@@ -73,7 +75,7 @@ extension ConsoleState {
         let isLive = monitor.status == .live && !monitor.isPaused && past.shownTime == nil && playback == nil
         return isIdle && isLive && ![.messages, .contexts, .events].contains(panel) && downNodes.isEmpty
             && !hasWork && gate.lock.openFor(at: now) == nil
-            && problems?.hasWaiting != true
+            && bell?.hasWaiting != true
     }
 
     /// Whether something runs or is being checked, also while another broker is on the screen.
@@ -88,7 +90,10 @@ extension ConsoleState {
 
     /// Brings the rows up to date with the monitor. With `hasSameLists`, only totals and nodes have changed.
     mutating func updateRows(hasSameLists: Bool = false) {
-        if !hasSameLists { updateList(of: .queues) }
+        if !hasSameLists {
+            updateProblems()
+            updateList(of: .queues)
+        }
         if panel != .queues { updateList(of: panel) }
         for panel in PanelID.all { panel.type.afterAnswer(&self) }
         updateOverview(hasSameLists: hasSameLists)
@@ -114,7 +119,7 @@ extension ConsoleState {
         let state = self
         var effects = follower.follow(state).map(Effect.monitor)
         for panel in PanelID.all { effects += panel.type.afterEvent(&self) }
-        effects += watchProblems()
+        effects += ringBell()
         effects += checkUnknownResults() + settlePreview() + settleBulkDialog()
         if var confirmation = dialog as? ConfirmDialog {
             let ticket = nextTicket()

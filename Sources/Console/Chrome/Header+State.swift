@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -78,39 +79,37 @@ extension Header {
         return pieces
     }
 
-    /// The nodes in trouble, and the other problems as counts. Green only if everything was seen, and lately.
+    /// The nodes in trouble, and the other problems as counts. Green only if everything was checked, and lately.
     private static func problems(_ state: ConsoleState, _ brevity: Brevity) -> [Piece] {
-        let monitor = state.monitor
-        let cluster = monitor.cluster
-        let nodes = monitor.nodes.isStale ? nil : monitor.nodes.value
-        let down = nodes == nil && !cluster.isAsked ? [] : state.downNodes
-        guard monitor.status == .live || monitor.status == .stale || cluster.isAsked && !down.isEmpty else { return [] }
-        let alarms = down + (nodes ?? []).flatMap { node in NodeRows.alarms(node).map { "\($0) \(node.name)" } }
+        let (monitor, verdict, isShort) = (state.monitor, state.verdict, brevity.contains(.words))
+        let ofNodes = verdict.alarms.flatMap(\.problems).filter { $0.subject.type == .node }
+        guard monitor.status == .live || monitor.status == .stale || monitor.cluster.isAsked && !ofNodes.isEmpty else {
+            return []
+        }
         var pieces: [Piece] = []
-        if let first = alarms.first {
-            let name = TextWidth.cutMiddle(state.nodeNames.fit(first, 26), 26)
-            let summary = cluster.hasMajority || down.isEmpty ? "\(alarms.count) alarms" : "no majority"
-            pieces.append(Piece(text: "✖ " + (alarms.count == 1 ? name : summary), role: .critical))
+        if let first = ofNodes.first, let severity = ofNodes.map(\.severity).max() {
+            let name = TextWidth.cutMiddle(state.nodeNames.fit(state.brief(first), 26), 26)
+            let summary =
+                monitor.cluster.hasMajority || state.downNodes.isEmpty ? "\(ofNodes.count) alarms" : "no majority"
+            pieces.append(Piece(text: "\(severity.sign) " + (ofNodes.count == 1 ? name : summary), role: severity.role))
         }
-        let items = state.attention.items.filter { $0.opens.panel != .nodes || alarms.isEmpty }
-        let losing = items.count(where: \.isLoss) + (state.attention.hasUnexplainedLoss ? 1 : 0)
-        let gone = items.count { $0.role == .critical && !$0.isLoss }
-        let stuck = items.count { $0.role != .critical }
-        let counts: [(Int, String, ThemeRole)] =
-            brevity.contains(.words)
-            ? [(losing + gone, "", .critical), (stuck, "", .warning)]
-            : [(losing, " losing", .critical), (gone, " down", .critical), (stuck, " stuck", .warning)]
-        for (count, word, role) in counts where count > 0 {
-            pieces.append(Piece(text: "\(role == .critical ? "✖" : "▲") \(Figures.exact(count))\(word)", role: role))
+        pieces += verdict.counts { !$0.problem.kind.isOfCluster }.map {
+            Piece(text: "\($0.severity.sign) \(isShort ? $0.count.grouped : $0.text)", role: $0.severity.role)
         }
-        if monitor.hidesQueues { pieces.append(Piece(text: "filtered", role: .badge)) }
-        if alarms.isEmpty, nodes?.allSatisfy(\.hasFigures) != true {
-            return pieces + [Piece(text: "alarms –", role: .dim)]
+        let muted = verdict.muted.isEmpty ? [] : [Piece(text: "\(verdict.muted.count.grouped) muted", role: .dim)]
+        if verdict.notChecked.contains(where: { $0.isEssential && !$0.isInProgress }) {
+            let hasNodes = !monitor.nodes.isStale && monitor.nodes.value?.allSatisfy(\.hasFigures) == true
+            return pieces + [Piece(text: hasNodes ? "queues –" : "alarms –", role: .dim)]
         }
-        guard pieces.isEmpty else { return pieces }
-        let isSure = monitor.status == .live && monitor.hasCheckedAllQueues && monitor.ratesGap == nil
-        guard isSure else { return brevity.contains(.words) ? [] : [Piece(text: "no problem seen", role: .dim)] }
-        return [Piece(text: brevity.contains(.words) ? "✓ ok" : "✓ no problems", role: .good)]
+        guard pieces.isEmpty else { return pieces + (isShort ? [] : muted) }
+        guard muted.isEmpty else { return muted }
+        if verdict.notChecked.isEmpty, monitor.status == .live {
+            return [Piece(text: isShort ? "✓ ok" : "✓ no problems", role: .good)]
+        }
+        let text =
+            verdict.notChecked.contains(.notRead)
+            ? monitor.isRecorded ? "not checked" : "checking …" : "no problem seen"
+        return isShort ? [] : [Piece(text: text, role: .dim)]
     }
 
     /// Whether the data is live, and its age if it is not.
@@ -157,6 +156,16 @@ extension ConsoleState {
             return nil
         }
         return address.contains("://") ? address : "amqp://" + address
+    }
+
+    /// The problem of a node in few words: "memory rabbit@mq-1".
+    fileprivate func brief(_ problem: Problem) -> String {
+        let name = problem.subject.name
+        if problem.kind == .nodeDown, let node = monitor.clusterNodes.first(where: { $0.name == name }) {
+            return brief(node)
+        }
+        let alarms = monitor.nodes.value?.first { $0.name == name }.map(NodeRows.alarms) ?? []
+        return "\(problem.kind == .alarm ? alarms.first ?? "alarm" : "partition") \(name)"
     }
 
     /// When the panel's data arrived, whether they are old, and the last error.

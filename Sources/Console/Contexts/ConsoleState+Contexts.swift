@@ -115,7 +115,7 @@ extension ConsoleState {
         status = nil
         sentForm?.isAwaited = false
         others = OtherBrokers()
-        problems = nil
+        bell = nil
         return activities.filter(\.stopsOnSwitch).flatMap { $0.stop(&self) }
             + (panel == .contexts ? show(panelBeforeContexts) : [])
     }
@@ -128,7 +128,7 @@ extension ConsoleState {
         preferences.columns = other.preferences.columns
         // A context that names its own theme keeps it.
         if settings.themes.themes[0] == other.settings.themes.themes[0] { theme = other.theme }
-        problems = ProblemWatch(settings.notify, since: now)
+        bell = Bell(settings.notify)
         // The result of a change that has ended meanwhile stays on the screen.
         if status == nil { status = .note("Now on \(contextName)") }
         let keepsPanel = other.panel == .contexts || other.panel == panel || refusal(of: .show(other.panel)) != nil

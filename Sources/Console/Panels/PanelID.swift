@@ -7,7 +7,7 @@ public struct PanelID: Hashable, Sendable, CustomStringConvertible {
     public static let all: [PanelID] = [
         .overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .policies, .consumers,
         .users, .permissions, .vhosts, .parameters, .definitions, .contexts, .streams, .messages, .shovels,
-        .federationLinks, .featureFlags, .deprecatedFeatures, .audit, .drills, .events,
+        .federationLinks, .featureFlags, .deprecatedFeatures, .diagnosis, .audit, .drills, .events,
     ]
 
     let type: any Panel.Type

@@ -1,3 +1,5 @@
+import Diagnosis
+
 /// What the user has chosen on the screen, and the next console starts with. Everything is kept by name, so that
 /// another version of Warren skips what it does not know.
 struct Preferences: Hashable, Sendable, Codable {
@@ -12,10 +14,17 @@ struct Preferences: Hashable, Sendable, Codable {
     var columns: [String: [String]] = [:]
     /// The sort order, by the name of the panel.
     var orders: [String: Order] = [:]
+    /// The muted problems, by the name of the broker. Nil in the file of an earlier version.
+    var mutes: [String: Mutes]?
 
     /// Takes over only what differs between two other values, so that two consoles keep each other's choices.
     mutating func apply(changesFrom old: Preferences, to new: Preferences) {
         if new.theme != old.theme { theme = new.theme }
+        for (broker, muted) in new.mutes ?? [:] {
+            var saved = mutes?[broker] ?? Mutes()
+            saved.apply(changesFrom: old.mutes?[broker] ?? Mutes(), to: muted)
+            mutes = [broker: saved].merging(mutes ?? [:]) { own, _ in own }
+        }
         for panel in PanelID.all.map(\.name) {
             if new.columns[panel] != old.columns[panel] { columns[panel] = new.columns[panel] }
             if new.orders[panel] != old.orders[panel] { orders[panel] = new.orders[panel] }
@@ -43,6 +52,7 @@ extension ConsoleState {
         {
             theme = found
         }
+        updateProblems()
         var effects: [Effect] = []
         for panel in PanelID.all {
             guard let order = saved.orders[panel.name], let listing = panel.listing,

@@ -1,4 +1,5 @@
 import Config
+import Diagnosis
 import Terminal
 
 /// Problems that have appeared together, as the user's command gets them. Its texts contain no control characters.
@@ -17,15 +18,13 @@ struct Notice: Hashable, Sendable {
     var summary: String { lines[0] + (count > 1 ? " (and \(Figures.exact(count - 1)) more)" : "") }
 
     /// Nil without problems. `shown` names the context on the screen.
-    init?(_ problems: [ProblemWatch.Found], on shown: String) {
+    init?(_ problems: [Bell.Call], on shown: String) {
         guard !problems.isEmpty else { return nil }
-        func context(_ found: ProblemWatch.Found) -> String {
-            if case .context(let name) = found.source { name } else { shown }
-        }
-        contexts = Set(problems.map(context)).sorted()
+        contexts = Set(problems.map { $0.context ?? shown }).sorted()
         count = problems.count
         lines = problems.prefix(Self.maxLines).map {
-            String("\(context($0)): \($0.problem.text)".visible.unicodeScalars.prefix(Self.maxLineLength))
+            let text = $0.line.problems.prefix(2).map(\.sentence).joined(separator: " ")
+            return String("\($0.context ?? shown): \(text)".visible.unicodeScalars.prefix(Self.maxLineLength))
         }
     }
 

@@ -30,7 +30,8 @@ extension RecordingWriter {
         let (states, publish) = AsyncStream.makeStream(of: MonitorState.self, bufferingPolicy: .bufferingNewest(64))
         let client = PollingClient(
             endpoints: broker.endpoints, interval: broker.interval,
-            visible: PanelID.overview.resources.union(PanelID.failover.resources), queues: broker.settings.queues
+            visible: PanelID.overview.resources.union(PanelID.failover.resources), queues: broker.settings.queues,
+            diagnosis: broker.settings.diagnosis
         ) { publish.yield($0) }
         var state = ConsoleState(
             settings: broker.settings, monitor: MonitorState(endpoints: broker.endpoints.map(\.address)),

@@ -1,3 +1,4 @@
+import Diagnosis
 import DrillModel
 import Foundation
 import ManagementModel
@@ -73,6 +74,7 @@ struct RecordingLine: Codable {
     var timeline: ClusterTimeline?
     var precision: Double?
     var events: [LoggedEvent]?
+    var problems: ProblemLog?
 }
 
 /// Turns moments into lines.
@@ -81,6 +83,8 @@ struct RecordingEncoder {
     private var rows: [QueueID: (number: Int, record: QueueRecord)] = [:]
     private var order: [Int] = []
     private var lastNumber = 0
+    /// The state whose problems were written last.
+    private var diagnosed: (time: Duration, count: Int, revision: Int)?
 
     mutating func line(for moment: Moment) -> RecordingLine {
         let (state, old) = (moment.state, last?.state)
@@ -101,6 +105,13 @@ struct RecordingEncoder {
         (line.probe, line.depthsAt) = (changed(\.probe) ?? nil, state.depthsReadAt?.wholeMilliseconds)
         (line.timeline, line.precision) = (moment.timeline, changed(\.recording.precision))
         addQueues(of: moment, to: &line)
+        // The more problems there are, the less often their figures are written.
+        let (count, revision) = (state.problems.open.count, state.problems.revision)
+        if diagnosed.map({
+            $0.revision != revision && ($0.count != count || state.time - $0.time >= .seconds(count / 10))
+        }) ?? true {
+            (line.problems, diagnosed) = (state.problems, (state.time, count, revision))
+        }
         last = moment
         return line
     }
@@ -143,6 +154,7 @@ struct RecordingDecoder {
     private var state = MonitorState(endpoints: [])
     private var rows: [Int: QueueRecord] = [:]
     private var order: [Int] = []
+    private var hasProblems = false
 
     mutating func add(_ line: RecordingLine) {
         events += line.events ?? []
@@ -160,6 +172,11 @@ struct RecordingDecoder {
         take(line.connections, \.connections)
         take(line.faults, \.faults)
         take(line.leadership, \.leadership)
+        // A file of an earlier version has no problems.
+        hasProblems = hasProblems || line.problems != nil
+        state.problems =
+            line.problems
+            ?? (hasProblems ? state.problems : ProblemLog(nodes: state.nodes.value ?? [], at: state.time / .seconds(1)))
         if let wiring = line.wiring { state[.wiring] = wiring.sample }
         (state.evidence, state.probe) = (line.evidence ?? state.evidence, line.probe ?? state.probe)
         state.depthsReadAt = line.depthsAt.map(Duration.init(recorded:))

@@ -56,7 +56,7 @@ extension Action {
 extension PanelID {
     /// Whether a recording has its data.
     var isRecorded: Bool {
-        [.overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .events].contains(self)
+        [.overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .diagnosis, .events].contains(self)
     }
 }
 

@@ -1,3 +1,4 @@
+import Diagnosis
 import DrillModel
 import ManagementModel
 import Monitor
@@ -17,7 +18,8 @@ struct Moment: Sendable {
             sum + 48 + queue.figures.count * 16 + (shared.contains(ObjectIdentifier(queue.shape)) ? 0 : 2_000)
         }
         let confirms = timeline.queues.reduce(0) { $0 + $1.confirms.count * 8 }
-        return 4_000 + state.rowCount * 600 + timeline.events.count * 250 + confirms + records
+        return 4_000 + state.rowCount * 600 + state.problems.open.count * 1_000 + timeline.events.count * 250 + confirms
+            + records
     }
 }
 

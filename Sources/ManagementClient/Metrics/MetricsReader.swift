@@ -11,7 +11,7 @@ struct MetricsReader {
 
     /// What is read, as the query of the request.
     enum Family: String {
-        case counts = "family=queue_coarse_metrics&family=queue_consumer_count"
+        case counts = "family=queue_coarse_metrics&family=queue_consumer_count&family=queue_delivery_metrics"
         case raft = "family=ra_metrics"
     }
 
@@ -69,7 +69,11 @@ struct MetricsReader {
         if problem == nil, node == nil, !hasQueues { problem = "it answers with something else" }
         for place in entries.indices { entries[place].node = name }
         // A node keeps the last counts of a quorum queue for a while after it has lost the lead.
-        for place in unled { entries[place] = QueueCounts.Entry(entries[place].id, type: entries[place].type) }
+        for place in unled {
+            let old = entries[place]
+            entries[place] = QueueCounts.Entry(old.id, type: old.type)
+            (entries[place].delivered, entries[place].settled) = (old.delivered, old.settled)
+        }
         return entries
     }
 
@@ -79,7 +83,9 @@ struct MetricsReader {
 
     // MARK: Lines
 
-    private enum Metric { case ready, unacknowledged, total, consumers, info }
+    private enum Metric {
+        case ready, unacknowledged, total, consumers, info, delivered, acknowledged, autoAcknowledged
+    }
 
     private mutating func read(line: Bytes) {
         if let rest = line.after("rabbitmq_detailed_queue_") {
@@ -107,6 +113,13 @@ struct MetricsReader {
         if let labels = text.after("messages_unacked{") { return (.unacknowledged, labels) }
         if let labels = text.after("messages{") { return (.total, labels) }
         if let labels = text.after("consumers{") { return (.consumers, labels) }
+        if let labels = text.after("messages_delivered_ack_total{") ?? text.after("get_ack_total{") {
+            return (.delivered, labels)
+        }
+        if let labels = text.after("messages_delivered_total{") ?? text.after("get_total{") {
+            return (.autoAcknowledged, labels)
+        }
+        if let labels = text.after("messages_acked_total{") { return (.acknowledged, labels) }
         return text.after("info{").map { (.info, $0) }
     }
 
@@ -122,6 +135,10 @@ struct MetricsReader {
         case .unacknowledged: entries[place].unacknowledged = labels.count
         case .total: entries[place].total = labels.count
         case .consumers: entries[place].consumers = labels.count
+        case .delivered, .acknowledged, .autoAcknowledged:
+            let count = labels.count ?? 0
+            entries[place].delivered = (entries[place].delivered ?? 0) &+ (metric == .acknowledged ? 0 : count)
+            entries[place].settled = (entries[place].settled ?? 0) &+ (metric == .delivered ? 0 : count)
         case .info:
             entries[place].type = labels.type.map(Self.type)
             if labels.membership?.equals("leader") == false { unled.append(place) }

@@ -216,13 +216,20 @@ extension QueueCounts {
             var places = Dictionary(uniqueKeysWithValues: entries.enumerated().lazy.map { ($1.id, $0) })
             for entry in readings.dropFirst().lazy.flatMap(\.entries) {
                 if let place = places[entry.id] {
-                    if entry.weight > entries[place].weight { entries[place] = entry }
+                    // Each node counts the deliveries to its own clients.
+                    let other = entry.weight > entries[place].weight ? exchange(&entries[place], with: entry) : entry
+                    if let delivered = other.delivered {
+                        entries[place].delivered = (entries[place].delivered ?? 0) &+ delivered
+                        entries[place].settled = (entries[place].settled ?? 0) &+ (other.settled ?? 0)
+                    }
                 } else {
                     places[entry.id] = entries.count
                     entries.append(entry)
                 }
             }
         }
+        // The deliveries of a deleted queue are reported for two more minutes (findings/metrics-keep-deleted-queues.sh).
+        entries.removeAll { $0.delivered != nil && $0.ready == nil && $0.type == nil && $0.consumers == nil }
         self.init(
             entries: entries, source: .prometheus(nodes: readings.compactMap(\.node)), missing: missing,
             replyTime: readings.map(\.replyTime).max() ?? .zero)

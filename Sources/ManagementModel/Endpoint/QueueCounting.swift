@@ -8,7 +8,7 @@ public protocol QueueCounting: Sendable {
 /// The message counts of all queues at one moment, in no order.
 public struct QueueCounts: Hashable, Sendable {
     /// The counts of one queue. It takes a sixth of the memory of a ``QueueInfo``. `nil` means "not provided".
-    public struct Entry: Hashable, Sendable {
+    public struct Entry: Hashable, Sendable, Codable {
         /// The queue.
         public var id: QueueID
         /// "classic", "quorum", "stream" or a plugin's type.
@@ -23,6 +23,11 @@ public struct QueueCounts: Hashable, Sendable {
         public var total: Int?
         /// Consumers attached, in the same range.
         public var consumers: Int?
+        /// The deliveries to AMQP 0-9-1 clients so far. Only Prometheus has them, from RabbitMQ 4.0 on, and only after
+        /// the first delivery.
+        public var delivered: Int?
+        /// Those of ``delivered`` that were acknowledged or needed no acknowledgement.
+        public var settled: Int?
 
         /// A queue with the figures that are known.
         public init(

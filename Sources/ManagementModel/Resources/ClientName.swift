@@ -5,9 +5,10 @@ public struct ClientName: Hashable, Sendable {
     /// The library that it uses, such as "Bunny".
     public var product: String?
 
-    /// Creates a name. An empty text counts as missing.
+    /// Creates a name. An empty text counts as missing, and so does "undefined", which RabbitMQ reports for a client
+    /// whose `connection_name` has no value.
     public init(given: String? = nil, product: String? = nil) {
-        self.given = given?.isEmpty == false ? given : nil
+        self.given = given == "" || given == "undefined" ? nil : given
         self.product = product?.isEmpty == false ? product : nil
     }
 

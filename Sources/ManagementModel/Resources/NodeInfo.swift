@@ -102,3 +102,11 @@ public struct NodeInfo: Hashable, Sendable, Codable {
         version = applications?.first { $0.name == "rabbit" }?.version
     }
 }
+
+extension NodeInfo {
+    /// The state as far as the node list tells. RabbitMQ still lists a node as being drained after it has stopped.
+    public var state: FaultState.State {
+        if beingDrained == true { return running == false ? .stopped : .draining }
+        return running == false ? .down : .running
+    }
+}

@@ -30,6 +30,9 @@ public struct Overview: Hashable, Sendable, Codable {
     public var objectTotals: ObjectTotals
     /// Message counters of the whole broker.
     public var messageStats: MessageStats
+    /// How many connections were opened since the nodes started, and how many per second.
+    public var connectionsCreated: Measured? { churn?.connectionsCreated }
+    private var churn: Churn?
     /// Where the broker listens.
     public var listeners: [Listener]
 
@@ -58,7 +61,21 @@ public struct Overview: Hashable, Sendable, Codable {
         case queueTotals = "queue_totals"
         case objectTotals = "object_totals"
         case messageStats = "message_stats"
+        case churn = "churn_rates"
         case listeners
+    }
+
+    private struct Churn: Hashable, Sendable, Codable {
+        let connectionsCreated: Measured?
+
+        init(from decoder: any Decoder) throws {
+            connectionsCreated = try decoder.container(keyedBy: FieldName.self).measured("connection_created")
+        }
+
+        func encode(to encoder: any Encoder) throws {
+            var container = encoder.container(keyedBy: FieldName.self)
+            try container.encode(connectionsCreated, "connection_created")
+        }
     }
 
     /// - Throws: If the JSON is no object. Every field may be missing.
@@ -77,6 +94,7 @@ public struct Overview: Hashable, Sendable, Codable {
         queueTotals = container.lenient(.queueTotals) ?? QueueTotals()
         objectTotals = container.lenient(.objectTotals) ?? ObjectTotals()
         messageStats = container.lenient(.messageStats) ?? MessageStats()
+        churn = container.lenient(.churn)
         listeners = container.lenient(.listeners) ?? []
     }
 }

@@ -230,3 +230,8 @@ public struct QueueFields: Hashable, Sendable, Codable {
         consumerDetails = consumerDetails?.map { $0.corrected(activeTag: singleActiveConsumerTag) }
     }
 }
+
+extension QueueInfo {
+    /// Whether its state lets it serve clients. A queue without a state counts as serving.
+    public var isServing: Bool { self.state.map(["running", "idle", "flow", "syncing", "live"].contains) ?? true }
+}

@@ -71,7 +71,7 @@ public struct ParameterInfo: Hashable, Sendable, Codable {
 }
 
 /// One limit of a vhost or of a user (RabbitMQ, "Virtual Hosts": limits; "Per-user Resource Limits").
-public struct LimitInfo: Hashable, Sendable {
+public struct LimitInfo: Hashable, Sendable, Codable {
     /// Most connections to a vhost, or of a user.
     public static let connections = "max-connections"
     /// Most queues in a vhost.

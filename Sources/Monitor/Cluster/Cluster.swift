@@ -20,14 +20,6 @@ public struct ClusterNode: Hashable, Sendable, Codable {
     public var isServing: Bool { state.isServing }
 }
 
-extension NodeInfo {
-    /// The state as far as the node list tells. RabbitMQ still lists a node as being drained after it has stopped.
-    public var state: ClusterNode.State {
-        if beingDrained == true { return running == false ? .stopped : .draining }
-        return running == false ? .down : .running
-    }
-}
-
 /// The one model of a cluster: the state of each node, who sees whom, and who has a majority.
 ///
 /// An injected fault counts most, then what the nodes have answered one by one, then the list of nodes.

@@ -4,8 +4,7 @@ import Pattern
 /// The list of queues of a broker that has many: sorts and filters the counts of all queues, makes a page of them,
 /// and chooses the rows to read in full.
 ///
-/// Rows are read in rounds, one for each refresh: those on the screen, and some others of the page in turn, so that
-/// their problems are found too.
+/// Rows are read in rounds, one for each refresh, and only those on the screen.
 struct CountedList: Sendable {
     private struct Details {
         var queue: QueueInfo
@@ -135,22 +134,9 @@ struct CountedList: Sendable {
     /// The rows to read now, the most urgent first. They are not due again in this round.
     mutating func dueRows(onScreen: [QueueID], isPaused: Bool) -> [QueueID] {
         offPage = Set(onScreen).subtracting(page.items.lazy.map(\.id))
-        var due = oldestFirst(onScreen.filter { asked?.contains($0) != true && !(isPaused && details[$0] != nil) })
-        if asked == nil, !isPaused { due += others(beside: Set(onScreen)) }
+        let due = oldestFirst(onScreen.filter { asked?.contains($0) != true && !(isPaused && details[$0] != nil) })
         asked = (asked ?? []).union(due)
         return due
-    }
-
-    /// Rows off the screen, also empty ones: they may be down. A queue that may be stuck comes first, because that is known
-    /// only after three samples.
-    private func others(beside onScreen: Set<QueueID>) -> [QueueID] {
-        let rows = page.items.filter { !onScreen.contains($0.id) }
-        let suspects = rows.filter {
-            ($0.unacknowledged ?? 0) > 0 && (details[$0.id]?.queue.messageStats?.ack?.rate ?? 0) == 0
-        }
-        let first = Array(oldestFirst(suspects.map(\.id)).prefix(PollingLimits.otherRows / 2))
-        let rest = oldestFirst(rows.map(\.id)).filter { !first.contains($0) }
-        return first + rest.prefix(PollingLimits.otherRows - first.count)
     }
 
     private func oldestFirst(_ ids: [QueueID]) -> [QueueID] {

@@ -40,7 +40,7 @@ extension QueueCounts.Entry {
 
 extension QueueInfo {
     /// A queue of which only the counts are known.
-    init(_ entry: QueueCounts.Entry) {
+    public init(_ entry: QueueCounts.Entry) {
         self.init(vhost: entry.id.vhost, name: entry.id.name)
         become(entry)
     }

@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 
 /// What the monitor has learned about counting the queues of the chosen vhost.
@@ -72,6 +73,7 @@ extension MonitorCore {
             counting.refusedUntil = now + PollingLimits.maxInterval
             return
         }
+        if poller.page.vhost == nil { tell(.counts(counts.counts.entries), at: now) }
         counting.list.store(counts, at: now)
         counting.hasTypes = counts.hasTypes
         counting.size.counted = counts.counts.entries.count

@@ -1,3 +1,4 @@
+import Diagnosis
 import DrillModel
 import ManagementModel
 
@@ -29,6 +30,8 @@ struct MonitorCore: Sendable {
     var recountUntil = Duration.zero
     /// The hash of the last answer for each list that the broker may repeat.
     var fingerprints: [Resource: Int] = [:]
+    /// Nil for a monitor without a diagnosis.
+    var examination: Examination?
 
     init(
         addresses: [String], interval: Duration, visible: Set<Resource>, queues: QueuePageRequest,
@@ -51,6 +54,7 @@ struct MonitorCore: Sendable {
     mutating func apply(_ event: Event, at now: Duration) -> [Poller.Action] {
         let actions = actions(for: event, at: now) + followFocus(at: now) + followNodes(at: now)
         refreshState(at: now)
+        followDiagnosis(at: now)
         return actions
     }
 
@@ -82,7 +86,9 @@ struct MonitorCore: Sendable {
             let planned = poller.countsInterval
             for case .keep(let request) in actions { request.query.keep(&self, answer, now) }
             // New counts change the time of the next ones, which the poller has planned already.
-            if poller.countsInterval != planned { actions += poller.wake(at: now) }
+            if poller.countsInterval != planned || poller.survey != nil && poller[.survey].isForced {
+                actions += poller.wake(at: now)
+            }
             return actions + followWatchList(at: now)
         }
     }
@@ -162,6 +168,11 @@ struct MonitorCore: Sendable {
 
     mutating func keep(_ answer: Page<QueueInfo>, for asked: QueuePageRequest, at now: Duration) {
         var page = answer
+        if asked.vhost == nil, asked.withStatistics, page.items.count >= page.totalCount,
+            poller.survey?.isScreened == false
+        {
+            tell(.queues(page.items), at: now)
+        }
         page.items = state.history.record(page.items, at: now)
         if page.isWhole || page.isUnsorted, let sort = asked.sort {
             page.items = page.items.sorted(by: sort, descending: asked.descending)

@@ -1,3 +1,4 @@
+public import Diagnosis
 public import ManagementModel
 
 /// A ``Resource`` that a panel declares, such as the exchanges. The monitor polls the list while it is shown.
@@ -23,6 +24,7 @@ public struct PolledList<Value: Sendable>: Sendable {
     ///   - isCachedByBroker: Whether RabbitMQ repeats an answer that a silent node has delayed. A repeated one counts as
     ///     refused, so that it keeps its true age.
     ///   - rowCount: The size of an answer, for ``MonitorState/rowCount``.
+    ///   - readings: What an answer for all vhosts tells the diagnosis, which then need not read the same.
     ///   - fetch: Requests the list of a vhost, or of all vhosts.
     ///   - receive: Changes each answer before it is stored, such as by comparing it with the previous one, or adds to
     ///     the history.
@@ -30,6 +32,7 @@ public struct PolledList<Value: Sendable>: Sendable {
         _ name: String, isSupported: @escaping @Sendable (EndpointCapabilities) -> Bool = { _ in true },
         minInterval: Duration = .zero, isPolledWhileHidden: Bool = false, isCachedByBroker: Bool = false,
         rowCount: @escaping @Sendable (Value) -> Int = { _ in 0 },
+        readings: @escaping @Sendable (Value) -> [Reading] = { _ in [] },
         fetch: @escaping @Sendable (any Inspecting, _ vhost: String?) async throws(EndpointError) -> Value,
         receive: @escaping @Sendable (inout Value, _ previous: Value?, inout History, _ now: Duration) -> Void = {
             _, _, _, _ in
@@ -48,6 +51,7 @@ public struct PolledList<Value: Sendable>: Sendable {
                     try await fetch(call.endpoint, vhost)
                 } keep: { core, answer, now in
                     var value: Value = answer
+                    if vhost == nil { for reading in readings(value) { core.tell(reading, at: now) } }
                     receive(&value, core.state[list: key].value as? Value, &core.state.history, now)
                     core.state[list: key].value = value
                 }

@@ -86,6 +86,9 @@ struct Poller: Sendable {
     private(set) var opened: DetailTarget?
     private(set) var watched: [QueueID] = []
 
+    /// Nil for a monitor without a diagnosis.
+    var survey: Survey?
+
     private(set) var care = Care()
     private var heldSince = Duration.zero
     /// Until this time RabbitMQ may repeat an old list from its cache, also one that another client has requested.
@@ -149,7 +152,9 @@ struct Poller: Sendable {
             self[.timeline].isForced = true
             self[.leadership].isForced = true
         case .refresh:
-            for resource in resources where isVisible(resource) || [.capabilities, .vhosts].contains(resource) {
+            survey?.refresh()
+            for resource in resources where isVisible(resource) || [.capabilities, .vhosts, .survey].contains(resource)
+            {
                 self[resource].isForced = true
                 self[resource].notBefore = .zero
             }

@@ -37,11 +37,13 @@ public final class PollingClient: Sendable {
 
     /// A client that polls nothing until ``run()``. There must be at least one endpoint; the first is tried first.
     /// Without `countsQueues`, the broker makes the page of queues however many there are: see ``CountedQueues``.
-    /// Without `asksNodes`, the state of the nodes comes only from their list.
+    /// Without `asksNodes`, the state of the nodes comes only from their list. Without `diagnosis`,
+    /// ``MonitorState/problems`` stays empty.
     public init(
         endpoints: [Endpoint], interval: Duration = PollingLimits.defaultInterval,
         visible: Set<Resource> = [.overview, .nodes, .queues],
         queues: QueuePageRequest = QueuePageRequest(), countsQueues: Bool = true, asksNodes: Bool = true,
+        diagnosis: DiagnosisOptions? = nil,
         publish: @escaping @Sendable (MonitorState) -> Void
     ) {
         self.endpoints = endpoints
@@ -52,6 +54,7 @@ public final class PollingClient: Sendable {
             wallClock: Date().timeIntervalSince1970)
         core.counting.isAllowed = countsQueues
         core.mayAskNodes = asksNodes && endpoints.allSatisfy { $0 is any NodeAsking }
+        if let diagnosis { core.beginDiagnosis(diagnosis) }
         initial = core
         (events, inbox) = AsyncStream.makeStream()
     }
@@ -142,7 +145,7 @@ public final class PollingClient: Sendable {
     private func fetch(_ request: Poller.Request) async {
         let call = Query.Call(
             endpoint: endpoints[request.endpoint], timeline: timelines[request.endpoint],
-            sinceKept: request.keptFrom.map { now - $0 })
+            sinceKept: request.keptFrom.map { now - $0 }, now: { [origin] in origin.duration(to: .now) })
         do throws(EndpointError) {
             inbox.yield(.finished(request.id, .success(try await request.query.fetch(call))))
         } catch {

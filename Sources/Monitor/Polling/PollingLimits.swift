@@ -20,8 +20,6 @@ public enum PollingLimits {
     static let listedCountsReplyShare = 30
     /// The shortest interval for those counts.
     static let minListedCountsInterval: Duration = .seconds(15)
-    /// How many rows off the screen are read in full at each refresh of a counted list; 1 ms each for RabbitMQ.
-    static let otherRows = 50
     /// After this time no more rows of one request are read, so that those already read reach the screen.
     static let maxRowsTime: Duration = .seconds(2)
     /// Figures of a row that are older than this are dropped.

@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 
 extension Resource {
@@ -14,6 +15,7 @@ extension Resource {
             return recounts ? try await overview.recounted(at: call.endpoint) : overview
         } keep: { core, overview, now in
             core.see(overview.node, at: core.poller.endpoint)
+            core.tell(.overview(overview), at: now)
             core.state.overview.value = core.state.history.record(overview, at: now)
             // Counts from the management API come seldom, so the rows are read as often as the overview.
             if !core.counting.list.isFromPrometheus { core.counting.list.beginRound(at: now) }
@@ -76,7 +78,8 @@ extension Resource {
     static let vhosts: Resource = Resource("vhosts", sample: \.vhosts.outline) { _ in
         Query { call throws(EndpointError) in
             try await call.endpoint.vhosts().sorted { $0.name < $1.name }
-        } keep: { core, vhosts, _ in
+        } keep: { core, vhosts, now in
+            core.tell(.vhosts(vhosts), at: now)
             core.state.vhosts.value = vhosts
         }
     }

@@ -51,7 +51,7 @@ public final class Resource: Hashable, Sendable, CustomStringConvertible {
     /// The monitor's own resources around the lists of the panels, in the order in which they are requested.
     static func all(with lists: [Resource]) -> [Resource] {
         [.capabilities, .overview, .nodes, .queues, .queue, .rows, .keptSamples] + lists
-            + [.vhosts, .detail, .faults, .timeline, .leadership]
+            + [.vhosts, .detail, .faults, .timeline, .leadership, .survey]
     }
 
     /// Compares by identity.
@@ -69,6 +69,8 @@ struct Query: Sendable {
         let timeline: TimelineReader
         /// The time since the request for the last kept answer of this endpoint; nil if no answer was kept.
         let sinceKept: Duration?
+        /// The monitor's clock.
+        var now: @Sendable () -> Duration = { .zero }
     }
 
     /// An answer is dropped if the parameters have changed since the request.

@@ -16,20 +16,19 @@ enum ChannelRows {
         .number("PREF", 5, 2, "prefetch of each consumer; ∞ no limit; * shared by all consumers of the channel") {
             prefetch($0).number
         }.written { prefetch($0).text },
-        .count("UNACK", 6, 0, "deliveries not acknowledged", \.messagesUnacknowledged).field("unacked")
-            .styled(.warning) { finding($0) == .full },
+        .count("UNACK", 6, 0, "deliveries not acknowledged", \.messagesUnacknowledged).field("unacked"),
         .count("UNCONF", 6, 0, "publishes not confirmed yet", \.messagesUnconfirmed)
-            .field("unconfirmed", "publishes not confirmed").styled(.warning) { finding($0) == .unconfirmed }
+            .field("unconfirmed", "publishes not confirmed")
             .written { $0.confirm == false ? "-" : Figures.count($0.messagesUnconfirmed) },
         .number("PUB/s", 6, 1, "messages published per second", \.messageStats?.publish?.rate).field("publish"),
         .number("CNF/s", 6, 3, "publisher confirms per second", \.messageStats?.confirm?.rate)
-            .field("confirmed", "publishes confirmed per second").styled(.warning) { finding($0) == .refused }
+            .field("confirmed", "publishes confirmed per second")
             .written { $0.confirm == false ? "-" : Figures.rate($0.messageStats?.confirm?.rate) },
         .number("DLV/s", 6, 6, "deliveries per second", \.messageStats?.deliverGet?.rate)
             .field("deliver", "messages delivered per second"),
         .number("ACK/s", 6, 4, "acknowledgements per second", \.messageStats?.ack?.rate).field("ack"),
         .number("UNRTE/s", 7, 6, "published messages per second that reach no queue", \.unroutableRate)
-            .field("unroutable").styled { finding($0) == .unroutable ? role($0) : nil },
+            .field("unroutable"),
         .count("CONS", 4, 7, "consumers", \.consumerCount).field("consumers", "consumers on it"),
         .text("ADDRESS", 21, 8, "the client's address and port", \.connectionDetails?.address),
         .text("STATE", 8, 8, "the channel's state: running, idle, flow …", \.state)
@@ -43,15 +42,7 @@ enum ChannelRows {
     ]
 
     static func row(_ channel: ChannelInfo) -> Row<ChannelInfo> {
-        let finding = finding(channel)
-        return Row(
-            .channel(channel.name), channel, words: "\(channel.title): \(words(channel, finding))",
-            role: finding == nil ? .dim : role(channel))
-    }
-
-    /// The colour of a channel's problem: red if its messages are dropped.
-    private static func role(_ channel: ChannelInfo) -> ThemeRole {
-        (channel.messageStats?.dropUnroutable?.rate ?? 0) > 0 ? .critical : .warning
+        Row(.channel(channel.name), channel, words: "\(channel.title): \(words(channel))")
     }
 
     static func mode(_ channel: ChannelInfo) -> String {
@@ -68,41 +59,14 @@ enum ChannelRows {
         return each == 0 ? ("∞", .infinity) : (Figures.count(each), Double(each))
     }
 
-    /// A problem of a channel.
-    enum Finding: Hashable { case full, unconfirmed, refused, unroutable }
-
-    static func finding(_ channel: ChannelInfo) -> Finding? {
-        let stats = channel.messageStats
-        if let (unacked, limit) = both(channel.messagesUnacknowledged, channel.prefetchCount), limit > 0,
-            let consumers = channel.consumerCount, consumers > 0, unacked >= limit.multipliedClamped(by: consumers),
-            stats?.ack?.rate == 0
-        {
-            return .full
+    private static func words(_ channel: ChannelInfo) -> String {
+        if let rate = channel.refusedRate {
+            return "about \(Figures.rate(rate))/s of its publishes are refused: a queue is full or down."
         }
-        if channel.refusedRate != nil { return .refused }
-        // A publisher that waits for its confirms publishes nothing meanwhile.
-        if (channel.messagesUnconfirmed ?? 0) > 0, (stats?.confirm?.rate ?? 0) == 0, channel.confirm == true,
-            stats?.publish?.rate != nil
-        {
-            return .unconfirmed
-        }
-        return (channel.unroutableRate ?? 0) > 0 ? .unroutable : nil
-    }
-
-    private static func words(_ channel: ChannelInfo, _ finding: Finding?) -> String {
-        switch finding {
-        case .full?:
-            return
-                "prefetch is full, no acks arrive. Blocked until the client acks or disconnects."
-        case .unconfirmed?:
-            return "\(Figures.count(channel.messagesUnconfirmed)) publishes are unconfirmed, and no confirms arrive."
-        case .refused?:
-            return "about \(Figures.rate(channel.refusedRate))/s of its publishes are refused: a queue is full or down."
-        case .unroutable?:
+        if let rate = channel.unroutableRate, rate > 0 {
             let isReturned = (channel.messageStats?.dropUnroutable?.rate ?? 0) == 0
-            return "publishes \(Figures.rate(channel.unroutableRate))/s that reach no queue and are "
+            return "publishes \(Figures.rate(rate))/s that reach no queue and are "
                 + (isReturned ? "returned to it." : "dropped.")
-        case nil: break
         }
         let publishes = channel.messageStats?.publish?.rate ?? 0
         if publishes > 0, channel.confirm == false, channel.transactional != true {
@@ -144,14 +108,6 @@ extension ChannelInfo {
             published - confirmed - waiting > published / 10
         else { return nil }
         return published - confirmed
-    }
-}
-
-extension Int {
-    /// The product, or the largest number there is.
-    fileprivate func multipliedClamped(by other: Int) -> Int {
-        let (product, overflow) = multipliedReportingOverflow(by: other)
-        return overflow ? .max : product
     }
 }
 

@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -13,7 +14,8 @@ struct ChannelsPanel: Panel {
 
     static let listing: Listing? = Listing(
         "channel", ChannelRows.columns, items: { $0.monitor.channels }, ref: { .channel($0.name) },
-        unlisted: { .channel($0.name) }, rows: { channels, _ in channels.map(ChannelRows.row) })
+        unlisted: { .channel($0.name) },
+        rows: { channels, state in channels.map { ChannelRows.row($0).explained(by: state.problems.of($0)) } })
 
     static func detail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDetail? {
         guard let listed = state.monitor.channels.value?.items.first(where: { $0.name == ref.id.name }) else {
@@ -52,42 +54,35 @@ struct ChannelsPanel: Panel {
     static func client(_ ref: ObjectRef, _ monitor: MonitorState) -> Client? {
         let channel = monitor.channels.value?.items.first { $0.name == ref.id.name } ?? ChannelInfo(name: ref.id.name)
         return channel.connectionName.map {
-            Client(connection: $0, user: channel.user, title: channel.connectionDetails?.clientTitle)
+            Client(
+                connection: $0, name: channel.connectionDetails?.clientTitle ?? $0, vhost: channel.vhost ?? "",
+                user: channel.user)
         }
     }
 }
 
 extension PolledList<Page<ChannelInfo>> {
-    /// Only the channels tell of late and refused confirms, which the header counts on every panel.
+    /// Only the channels tell of waiting confirms, whose chart on the overview should have no gaps.
     static let channels = Self(
         "channels", isPolledWhileHidden: true, isCachedByBroker: true, rowCount: \.items.count,
-        fetch: { endpoint, vhost throws(EndpointError) in try await fetchChannels(endpoint, vhost: vhost) },
+        readings: { $0.isWhole ? [.channels($0.items)] : [] },
+        fetch: { endpoint, vhost throws(EndpointError) in try await endpoint.channels(ListRequest(vhost: vhost)) },
         receive: { page, _, history, now in history.record(channels: page.items, at: now) })
+}
 
-    /// At most this many pages are searched for the publishers of unroutable messages.
-    private static let maxPages = 20
-
-    /// Requests the first page of channels. If the broker counts unroutable messages that these channels do not
-    /// explain, adds their publishers from the other pages.
-    static func fetchChannels(
-        _ endpoint: any Inspecting, vhost: String?
-    ) async throws(EndpointError) -> Page<ChannelInfo> {
-        var request = ListRequest(vhost: vhost)
-        var first = try await endpoint.channels(request)
-        guard !first.isWhole, let total = try await endpoint.overview().messageStats.unroutableRate else {
-            return first
-        }
-        // The rates are sampled at different moments, so they never add up exactly.
-        while first.items.reduce(0, { $0 + ($1.unroutableRate ?? 0) }) < total / 2,
-            request.page < min(first.pageCount, maxPages)
-        {
-            request.page += 1
-            let known = Set(first.items.map(\.name))
-            first.items += try await endpoint.channels(request).items.filter {
-                ($0.unroutableRate ?? 0) > 0 && !known.contains($0.name)
+extension ShownProblems {
+    /// Those problems of its connection in which a channel takes part.
+    func of(_ channel: ChannelInfo) -> [Problem] {
+        (channel.connectionName.map { self[.connection($0)] } ?? []).filter { problem in
+            switch problem.kind {
+            case .unroutable:
+                channel.messageStats?.dropUnroutable?.value ?? 0 > 0
+                    || channel.messageStats?.returnUnroutable?.value ?? 0 > 0
+            case .unconfirmed: channel.messagesUnconfirmed ?? 0 > 0
+            case .silentPublisher: channel.messageStats?.publish?.value ?? 0 > 0
+            default: channel.messagesUnacknowledged ?? 0 > 0
             }
         }
-        return first
     }
 }
 

@@ -1,21 +1,12 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
 
-/// The connection that a row belongs to.
-struct Client: Sendable {
-    /// The name of the connection.
-    let connection: String
-    /// Its user; nil if that is unknown.
-    let user: String?
-    /// What the panels call it; nil if that is unknown.
-    let title: String?
-}
-
 extension Client {
     init?(_ details: ChannelDetails) {
         guard let name = details.connectionName else { return nil }
-        self.init(connection: name, user: details.user, title: details.clientTitle)
+        self.init(connection: name, name: details.clientTitle ?? name, vhost: "", user: details.user)
     }
 }
 
@@ -27,23 +18,39 @@ extension Action {
         group: .change, isDangerous: true, needsSelection: true, needs: [.closableConnection], footerRank: 2,
         naming: .target,
         run: { state in
-            state.act(on: state.targetClient) {
-                $0.confirm(.closeConnection($1.connection, of: $1.title, reason: "closed by hand"))
+            let clients = state.targetClients
+            let changes = clients.map { Mutation.closeConnection($0.connection, of: $0.name, reason: "closed by hand") }
+            guard changes.count > 1 else { return state.act(on: changes.first) { $0.confirm($1) } }
+            var all = BulkDialog.Variant(mutations: changes) { _ in
+                ["Their unacknowledged deliveries are requeued. Most clients reconnect."]
             }
+            all.read = { endpoint throws(EndpointError) in
+                let open = try await endpoint.everyConnection(vhost: nil).filter {
+                    clients.map(\.connection).contains($0.name)
+                }
+                return BlastRadius(effects: try await .read(.close(open), at: endpoint)) { _ in [] }
+            }
+            var question = BulkDialog(
+                "Close \(changes.count.counting("connection"))?", button: "Close", all, at: state.now)
+            question.objects = clients.map { "\($0.name) (user \($0.user ?? Figures.notProvided))" }
+            state.ask(question)
+            return []
         })
 }
 
 extension Precondition {
     fileprivate static let closableConnection = Precondition.endpoint { endpoint, state in
-        guard let user = endpoint.user, !user.has(.administrator), let owner = state.targetClient?.user,
-            owner !== user.name
+        guard let user = endpoint.user, !user.has(.administrator),
+            let owner = state.targetClients.compactMap(\.user).first(where: { $0 !== user.name })
         else { return nil }
         return "the connection belongs to \(owner); \(user.name) needs the tag administrator to close it"
     }
 }
 
 extension ConsoleState {
-    fileprivate var targetClient: Client? { targetInRows.flatMap { panel.type.client($0, monitor) } }
+    fileprivate var targetClients: [Client] {
+        targetInRows.flatMap { panel.type.client($0, monitor) }.map { [$0] } ?? clientsAtFault
+    }
 }
 
 extension Mutation {

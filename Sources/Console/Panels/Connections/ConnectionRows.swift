@@ -30,7 +30,7 @@ enum ConnectionRows {
     static func row(_ connection: ConnectionInfo) -> Row<ConnectionInfo> {
         Row(
             .connection(connection.name), connection, words: "\(connection.title): \(words(connection))",
-            role: isHeld(connection) ? .warning : .dim)
+            role: connection.state == "blocked" ? .warning : .dim)
     }
 
     private static func isHeld(_ connection: ConnectionInfo) -> Bool {

@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -46,13 +47,14 @@ struct ConnectionsPanel: Panel {
 
     static func client(_ ref: ObjectRef, _ monitor: MonitorState) -> Client? {
         let listed = monitor.connections.value?.items.first { $0.name == ref.id.name }
-        return Client(connection: ref.id.name, user: listed?.user, title: listed?.title)
+        return listed.map(Client.init) ?? Client(connection: ref.id.name, name: ref.id.name, vhost: "", user: nil)
     }
 }
 
 extension PolledList<Page<ConnectionInfo>> {
     static let connections = Self(
         "connections", isCachedByBroker: true, rowCount: \.items.count,
+        readings: { $0.isWhole ? [.connections($0.items)] : [] },
         fetch: { endpoint, vhost throws(EndpointError) in try await endpoint.connections(ListRequest(vhost: vhost)) },
         receive: { page, _, history, now in history.record(connections: page.items, at: now) })
 }

@@ -21,7 +21,9 @@ enum ConsumerRows {
         .field("prefetch", "deliveries it may hold; 0 for no limit", count: \.info.prefetchCount),
         .count("UNACK", 6, 0, "unacknowledged deliveries of its channel, which other consumers may share", \.unacked)
             .field("unacked", "unacknowledged deliveries of its channel").styled(.warning, if: \.isBlocked),
-        .number("NO ACK", 7, 0, "time without an ack while deliveries are unacknowledged; > at least; ! blocked") {
+        .number(
+            "NO ACK", 7, 0, "time without an ack while deliveries are unacknowledged; > at least; ! it has a problem"
+        ) {
             $0.ackWait.map { $0.length / .seconds(1) }
         }.written { waitText($0) + ($0.isBlocked ? "!" : "") }.styled(.warning, if: \.isBlocked),
         .field(
@@ -37,8 +39,7 @@ enum ConsumerRows {
 
     static func row(_ consumer: ListedConsumer, showsVhost: Bool) -> Row<ListedConsumer> {
         Row(
-            consumer.ref, consumer, showsVhost: showsVhost, words: "\(consumer.info.title): \(words(consumer))",
-            role: consumer.isBlocked ? .warning : .dim)
+            consumer.ref, consumer, showsVhost: showsVhost, words: "\(consumer.info.title): \(words(consumer))")
     }
 
     /// The limit in force; 0 for none. A prefetch does not limit a consumer with auto ack.
@@ -63,13 +64,11 @@ enum ConsumerRows {
         }
         guard let unacked = consumer.unacked else { return "no statistics for its channel." }
         guard unacked > 0 else { return "nothing unacknowledged on its channel." }
-        guard let wait = consumer.ackWait, wait.length >= ListedConsumer.blockedAfter else {
+        guard let wait = consumer.ackWait, wait.length >= .seconds(15) else {
             return "\(Figures.exact(unacked)) unacked on its channel."
         }
         let noAck = "no ack for \(wait.isLowerBound ? "at least " : "")\(Figures.age(wait.length))"
-        return consumer.isBlocked
-            ? "prefetch is full, \(noAck). Blocked until the client acks or disconnects."
-            : "\(Figures.exact(unacked)) unacked on its channel, \(noAck)."
+        return "\(Figures.exact(unacked)) unacked on its channel, \(noAck)."
     }
 }
 

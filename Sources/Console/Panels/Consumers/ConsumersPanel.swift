@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -14,8 +15,15 @@ struct ConsumersPanel: Panel {
     static let listing: Listing? = Listing(
         "consumer", ConsumerRows.columns, items: { $0.monitor[.consumers] }, ref: { $0.ref }, unlisted: { _ in nil },
         rows: { consumers, state in
-            consumers.map {
-                ConsumerRows.row($0.withQueueClock(state.monitor.history), showsVhost: state.monitor.showsVhost)
+            consumers.map { listed in
+                var consumer = listed.withQueueClock(state.monitor.history)
+                let ofClient =
+                    consumer.info.channelDetails?.connectionName.map { state.problems[.connection($0)] } ?? []
+                let problems = ofClient.filter {
+                    $0.subject.type == .queue && $0.subject.id == consumer.info.queue && $0.kind != .silentPublisher
+                }
+                consumer.isBlocked = !problems.isEmpty
+                return ConsumerRows.row(consumer, showsVhost: state.monitor.showsVhost).explained(by: problems)
             }
         })
 

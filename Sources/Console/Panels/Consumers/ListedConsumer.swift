@@ -4,19 +4,15 @@ import Monitor
 /// A consumer with its channel. Brokers count unacknowledged deliveries and acks for each channel only, so all
 /// consumers of a channel show the same figures.
 struct ListedConsumer: Sendable {
-    /// After this long without an ack, a consumer with a full prefetch counts as blocked. It is three of RabbitMQ's
-    /// statistics intervals.
-    static let blockedAfter: Duration = .seconds(15)
-
     /// A tag is unique only within its channel, so the name has both.
     let id: ObjectID
     let info: ConsumerInfo
     /// Nil if the channel is not loaded.
     let channel: ChannelInfo?
-    /// How many deliveries all consumers of the channel may hold; nil if that is unknown.
-    let channelLimit: UnackedLimit?
     /// Nil if the channel has no unacknowledged deliveries, or the broker does not count its acks.
     var ackWait: AckWait?
+    /// Whether the diagnosis blames it for a problem of its queue.
+    var isBlocked = false
 
     /// The time in which a channel has had unacknowledged deliveries, and its ack counter has not changed.
     struct AckWait: Hashable, Sendable {
@@ -30,15 +26,14 @@ struct ListedConsumer: Sendable {
         var length = Duration.zero
     }
 
-    /// `siblings` are all consumers of the same channel. `twin` counts earlier links with the same tag and queue.
-    init(_ info: ConsumerInfo, channel: ChannelInfo?, siblings: [ConsumerInfo], twin: Int = 0) {
+    /// `twin` counts earlier links with the same tag and queue.
+    init(_ info: ConsumerInfo, channel: ChannelInfo?, twin: Int = 0) {
         let place = info.channelDetails?.name ?? info.queue?.name ?? ""
         id = ObjectID(
             vhost: info.queue?.vhost ?? "", name: "\(info.consumerTag) on \(place)" + (twin > 0 ? " (\(twin + 1))" : "")
         )
         self.info = info
         self.channel = channel
-        channelLimit = UnackedLimit(siblings)
     }
 
     var ref: ObjectRef { ObjectRef(.consumers, id) }
@@ -51,17 +46,6 @@ struct ListedConsumer: Sendable {
 
     /// The unacknowledged deliveries of its channel.
     var unacked: Int? { channel?.messagesUnacknowledged }
-
-    /// Whether the prefetch is full and no acks arrive. A consumer that rejects its messages sends no acks either, but
-    /// it still gets deliveries.
-    var isBlocked: Bool {
-        guard let ackWait, ackWait.length >= Self.blockedAfter, let unacked,
-            (channel?.messageStats?.deliverGet?.rate ?? 0) == 0
-        else { return false }
-        if let shared = channel?.globalPrefetchCount, shared > 0, unacked >= shared { return true }
-        guard case .messages(let limit)? = channelLimit else { return false }
-        return limit > 0 && unacked >= limit
-    }
 
     /// The consumer with its queue's time without an ack, if its own wait began before the first poll. The queues are
     /// polled on every panel, the consumers only on theirs.
@@ -135,13 +119,12 @@ extension Page<ListedConsumer> {
     /// The first consumers, each with its channel.
     init(consumers: [ConsumerInfo], channels: [ChannelInfo]) {
         let byName = Dictionary(channels.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
-        let siblings = Dictionary(grouping: consumers, by: \.channelDetails?.name)
         var links: [ConsumerInfo: Int] = [:]
         let items = consumers.prefix(PolledList.maxConsumers).map { info in
             let name = info.channelDetails?.name
             defer { if info.isLink { links[info, default: 0] += 1 } }
             return ListedConsumer(
-                info, channel: name.flatMap { byName[$0] }, siblings: siblings[name] ?? [], twin: links[info] ?? 0)
+                info, channel: name.flatMap { byName[$0] }, twin: links[info] ?? 0)
         }
         self.init(
             items: items.sorted { $0.id < $1.id }, page: 1, pageSize: PolledList.maxConsumers,

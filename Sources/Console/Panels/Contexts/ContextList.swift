@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 
@@ -109,8 +110,12 @@ struct ContextLine: Sendable {
     }
 
     /// Its problems by the last attempt, and those of its nodes by the last figures.
-    var problems: [Problem] {
-        (error.map { [Problem(lost: $0)] } ?? []) + (glance?.nodes ?? []).flatMap(Problem.all)
+    var problems: [Verdict.Line] {
+        Verdict(
+            ProblemLog(
+                nodes: glance?.nodes ?? [], contactFailure: error?.contextWords, at: (answeredAt ?? .zero) / .seconds(1)
+            )
+        ).alarms
     }
 }
 

@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 
@@ -93,7 +94,7 @@ enum ContextRows {
             case .answers: "the state of its nodes is unknown; this user may lack the tag 'monitoring'. \(enter)"
             case .waiting: "waiting for its login and its first answer."
             case .slow: "its figures are overdue. A broker that answers slowly is asked less often."
-            case .alarm, .nodeDown: line.problems.prefix(3).map(\.text).joined(separator: " ")
+            case .alarm, .nodeDown: line.problems.prefix(3).map(\.problem.sentence).joined(separator: " ")
             case .unreachable: line.error?.contextWords ?? ""
             case _ where line.error.map(line.label.asksForLogin) == true && !line.isShown:
                 "it needs a login. \(state.keyName(of: .open)) asks for the password."

@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -37,11 +38,11 @@ struct ContextsPanel: Panel {
         guard let nodes = line.glance?.nodes else { return detail }
         detail.head("NODES \(nodes.count)")
         for node in nodes {
-            let problems = Problem.all(of: node)
+            let isWell = !line.problems.contains { $0.problem.subject.name == node.name }
             let load = "memory \(Figures.bytes(node.memUsed))/\(Figures.bytes(node.memLimit))"
             let state = node.running == false ? "down" : "\(load)  disk \(Figures.bytes(node.diskFree))"
             let alarms = NodeRows.alarms(node).isEmpty ? "" : "  " + NodeRows.alarmText(node)
-            detail.lines.append(.row("\(node.name)  \(state)\(alarms)", problems.isEmpty ? .text : .critical, nil))
+            detail.lines.append(.row("\(node.name)  \(state)\(alarms)", isWell ? .text : .critical, nil))
         }
         return detail
     }

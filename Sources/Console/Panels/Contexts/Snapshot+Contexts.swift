@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 public import Terminal
@@ -26,7 +27,7 @@ extension Snapshot {
         let area = Rect(column: 0, row: 0, columns: canvas.size.columns, rows: canvas.size.rows)
         ObjectListView.drawTable(state.list, state, in: area, offset: 0, selected: nil, &canvas)
         let problems = state.contextList.lines.flatMap { line in
-            line.problems.map { " ! \(line.label.name): \($0.text)".visible }
+            line.problems.map { " ! \(line.label.name): \($0.problem.sentence)".visible }
         }
         return Snapshot(state: state, text: ([canvas.frame.text] + problems).joined(separator: "\n"))
     }

@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -22,10 +23,6 @@ struct EventsPanel: Panel {
     static let title = PanelTitle(name: "events", tab: "Events", summary: "every change with its time")
     static let isPerVhost = false
     static let maxEvents = 1_000
-    /// A problem that is back within this time has not ended.
-    private static let maxGap = Duration.seconds(15)
-    /// Above this number, the problems of queues that are not on the page are forgotten.
-    private static let maxProblems = 1_000
     /// Of the problems that begin or end at once, only so many are listed one by one.
     private static let maxAtOnce = 20
 
@@ -58,9 +55,11 @@ struct EventsPanel: Panel {
     /// The time of the monitor's last state that was looked at, and the events of its timeline without their texts.
     private var seenAt: Duration?
     private var told: Set<ClusterTimeline.Event> = []
-    private var problems: [Problem.Key: (event: LoggedEvent, goneAt: Duration?)] = [:]
-    /// The problems that were looked at last, if no node had one and none was about to end.
-    private var settled: [Attention.Item]?
+    /// The revision of the log that was looked at, and how bad each of its problems was at worst.
+    private var revision = 0
+    private var problems: [Problem.Key: Problem.Severity] = [:]
+    /// The sides of the cluster's partition.
+    private var partition: String?
 
     /// Newest first.
     private var numbered: [Entry] {
@@ -120,7 +119,7 @@ struct EventsPanel: Panel {
         }
         own.seenAt = monitor.time
         own.see(monitor.recording)
-        own.see(state.presentAttention, monitor)
+        own.see(monitor)
         state[Self.self] = own
         if state.panel == .events, own.dropped + own.events.count > count { state.updateList(of: .events) }
         return []
@@ -141,73 +140,47 @@ struct EventsPanel: Panel {
         if !keys.isEmpty { told = Set(keys) }
     }
 
-    private mutating func see(_ attention: Attention, _ monitor: MonitorState) {
-        let items = attention.items
-        guard items != settled || monitor.status != .live else { return }
-        let now = monitor.wallClock + monitor.time / .seconds(1)
-        var present: [(key: Problem.Key, event: LoggedEvent)] = []
-        func note(
-            _ key: Problem.Key, _ kind: LoggedEvent.Kind, _ subject: String, _ text: String, isCritical: Bool = true
-        ) {
-            let level: LoggedEvent.Level = isCritical ? .critical : .warning
-            present.append((key, LoggedEvent(time: now, kind: kind, level: level, subject: subject, text: text)))
-        }
-        if case .unreachable(let error) = monitor.status {
-            note(.init(kind: "lost"), .console, "console", error.message)
-        }
-        if let sides = monitor.cluster.partition { note(.init(kind: sides), .node, "cluster", "partition: " + sides) }
-        for node in monitor.nodes.value ?? [] {
-            for alarm in NodeRows.alarms(node) {
-                note(.init(object: .node(node.name), kind: alarm), .alarm, node.name, "\(alarm) alarm")
+    private mutating func see(_ monitor: MonitorState) {
+        let (log, now) = (monitor.problems, monitor.wallClock + monitor.time / .seconds(1))
+        if partition != monitor.cluster.partition {
+            let ended = partition.map {
+                LoggedEvent(time: now, kind: .node, level: .good, subject: "cluster", text: "ended: partition: " + $0)
             }
+            partition = monitor.cluster.partition
+            let begun = partition.map {
+                LoggedEvent(time: now, kind: .node, level: .critical, subject: "cluster", text: "partition: " + $0)
+            }
+            add([ended, begun].compactMap { $0 })
         }
-        // A list that has hung shows queues as down when their node is back already.
-        let isListOld =
-            monitor.cluster.isAsked
-            && monitor.clusterNodes.contains {
-                $0.since ?? 0 > monitor.time / .milliseconds(1) - 10_000 && $0.state == .running
-            }
-        for item in items where item.opens.panel != .nodes {
-            if isListOld, item.brief.hasPrefix("unavailable"), problems[Problem.Key(item)] == nil { continue }
-            note(Problem.Key(item), .problem, item.name, item.brief, isCritical: item.role == .critical)
-        }
-        var news = present.filter { problems[$0.key] == nil }.map(\.event)
-        let known = problems
-        problems = Dictionary(present.map { ($0.key, (known[$0.key]?.event ?? $0.event, nil)) }) { $1 }
-        lazy var unchecked = monitor.unchecked(among: Set(known.keys.compactMap(\.object?.id)))
-        for (key, problem) in known where problems[key] == nil {
-            let goneAt = problem.goneAt ?? monitor.time
-            // The lists of exchanges and channels are not polled under every panel.
-            let isUnseen =
-                key.object?.panel == .exchanges && monitor.recent(monitor.exchanges) == nil
-                || key.object?.panel == .channels && monitor.recent(monitor.channels) == nil
-                || key.object.map(attention.explained.contains) == true
-            guard problem.event.kind != .problem || !isUnseen && monitor.time - goneAt >= Self.maxGap else {
-                problems[key] = (problem.event, isUnseen ? nil : goneAt)
-                continue
-            }
-            // A queue that has left the page may still have its problem, so it is looked for again later.
-            if let object = key.object, object.panel == .queues, unchecked.contains(object.id) {
-                if problems.count < Self.maxProblems { problems[key] = (problem.event, monitor.time) }
-                continue
-            }
-            var end = problem.event
-            (end.time, end.level) = (monitor.wallClock + goneAt / .seconds(1), .good)
-            end.text = "ended: " + end.text
+        guard log.revision != revision else { return }
+        // The timeline of the cluster tells of nodes that go down, and more exactly.
+        let (open, known) = (log.open.filter { $0.severity > .info && $0.kind != .nodeDown }, problems)
+        (revision, problems) = (
+            log.revision, Dictionary(open.map { ($0.key, max($0.severity, known[$0.key] ?? .info)) }) { $1 }
+        )
+        var news = open.filter { known[$0.key] ?? .info < $0.severity }.map { LoggedEvent($0, at: now) }
+        for key in known.keys where problems[key] == nil {
             // A problem that another one of its object has replaced has not ended well.
-            let isReplaced =
-                problem.event.kind == .problem
-                && present.contains { $0.event.kind == .problem && $0.key.object == key.object }
-            if !isReplaced { news.append(end) }
+            guard let problem = (log.ended + log.open).last(where: { $0.key == key }), !problem.isSuperseded else {
+                continue
+            }
+            var end = LoggedEvent(problem, at: problem.end.map { monitor.wallClock + $0 } ?? now)
+            (end.level, end.text) = (.good, "ended: " + end.text)
+            news.append(end)
         }
-        let isSettled =
-            problems.count == items.count && present.count == items.count && !isListOld
-            && present.allSatisfy { $0.event.kind == .problem }
-        settled = isSettled ? items : nil
         add(Array(news.prefix(Self.maxAtOnce)))
         guard news.count > Self.maxAtOnce else { return }
         let more = "\(Figures.exact(news.count - Self.maxAtOnce)) more problems began or ended"
         add([LoggedEvent(time: now, kind: .problem, level: .warning, subject: "broker", text: more)])
+    }
+}
+
+extension LoggedEvent {
+    fileprivate init(_ problem: Problem, at time: Double) {
+        let kind: Kind = problem.subject == .broker ? .console : problem.kind.isOfCluster ? .alarm : .problem
+        self.init(
+            time: time, kind: kind, level: problem.severity == .critical ? .critical : .warning, subject: problem.title,
+            text: problem.cause.summary)
     }
 }
 
@@ -247,10 +220,7 @@ extension ConsoleState {
     /// Now, in seconds since 1970.
     var wallTime: Double { liveMonitor.wallClock + now / .seconds(1) }
 
-    /// What the broker's events and recordings are filed under: its context, or its first address.
-    var brokerName: String {
-        settings.context.flatMap { $0.isConfigured ? $0.name : nil } ?? liveMonitor.endpoints.min() ?? ""
-    }
+    var brokerName: String { settings.brokerName(liveMonitor) }
 
     /// Lists the events of earlier runs, except in the demo: each demo is another broker.
     mutating func restoreEvents(from file: EventFile) throws {

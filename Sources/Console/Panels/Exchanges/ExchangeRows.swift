@@ -18,10 +18,9 @@ enum ExchangeRows {
         .styled(.dim),
         .number("IN/s", 6, 1, "messages published to it per second", \.publishIn?.rate)
             .field("in", "messages published into it per second").styled(.dim, if: isUnused),
-        .number("OUT/s", 6, 2, "messages routed per second, counted once for each queue; ! if none reaches a queue") {
+        .number("OUT/s", 6, 2, "messages routed per second, counted once for each queue") {
             isUnused($0) ? nil : $0.publishOut?.rate ?? 0
-        }.written { dropsAll($0) ? "0!" : isUnused($0) ? nil : Figures.rate($0.publishOut?.rate ?? 0) }
-            .styled(.dim, if: isUnused).styled(.critical, if: dropsAll),
+        }.styled(.dim, if: isUnused),
         .field("out", "messages routed per second", number: \.publishOut?.rate),
         .count("IN", 6, 5, "messages published to it so far", \.publishIn?.value),
         .text("POLICY", 10, 6, "the policy that applies", \.policy).field("policy").written { $0.policy ?? "" },
@@ -33,8 +32,7 @@ enum ExchangeRows {
     static func row(_ exchange: ExchangeInfo, showsVhost: Bool) -> Row<ExchangeInfo> {
         let ref = ObjectRef.exchange(exchange.id)
         return Row(
-            ref, exchange, showsVhost: showsVhost, words: "\(ref.name): \(words(exchange))",
-            role: dropsAll(exchange) ? .critical : .dim)
+            ref, exchange, showsVhost: showsVhost, words: "\(ref.name): \(words(exchange))")
     }
 
     /// RabbitMQ gives no statistics before the first message.
@@ -42,21 +40,7 @@ enum ExchangeRows {
         exchange.publishIn == nil && exchange.publishOut == nil
     }
 
-    /// Whether messages come in and none reaches a queue. False where the figures do not tell: RabbitMQ counts neither
-    /// direct replies (`amq.rabbitmq.reply-to`) as routed by the default exchange, nor delayed messages by theirs,
-    /// nor the messages that `x-recent-history` keeps for later bindings.
-    static func dropsAll(_ exchange: ExchangeInfo) -> Bool {
-        guard !exchange.name.isEmpty, !["x-delayed-message", "x-recent-history"].contains(exchange.type) else {
-            return false
-        }
-        return (exchange.publishIn?.rate ?? 0) > 0 && (exchange.publishOut?.rate ?? 0) == 0
-    }
-
     private static func words(_ exchange: ExchangeInfo) -> String {
-        if dropsAll(exchange) {
-            return "\(Figures.rate(exchange.publishIn?.rate))/s are published here and reach no queue. "
-                + "They are dropped, or returned if they are mandatory."
-        }
         let how =
             switch exchange.type {
             case "direct": "to bindings whose key equals the routing key"
@@ -94,7 +78,7 @@ extension ObjectDetail {
         add("internal", flag: exchange.internal)
         add("policy", exchange.policy ?? "none")
         add("published in", exchange.publishIn)
-        add("to queues", exchange.publishOut, ExchangeRows.dropsAll(exchange) ? .warning : .text)
+        add("to queues", exchange.publishOut)
         add(arguments: exchange.arguments, "ARGUMENTS")
         guard let detail, detail.target == .exchange(exchange.id) else { return }
         add(bindings: detail.outgoing, "OUTGOING BINDINGS", .destination)

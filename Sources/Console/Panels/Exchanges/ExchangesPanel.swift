@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -52,7 +53,7 @@ struct ExchangesPanel: Panel {
 
 extension PolledList<Page<ExchangeInfo>> {
     static let exchanges = Self(
-        "exchanges", rowCount: \.items.count,
+        "exchanges", rowCount: \.items.count, readings: { $0.isWhole ? [.exchanges($0.items)] : [] },
         fetch: { endpoint, vhost throws(EndpointError) in try await endpoint.exchanges(ListRequest(vhost: vhost)) },
         receive: { page, _, history, now in history.record(exchanges: page.items, at: now) })
 }

@@ -1,3 +1,4 @@
+import Diagnosis
 import Foundation
 import ManagementModel
 package import MessagesModel
@@ -14,7 +15,7 @@ extension Action {
         footerRank: 8, naming: .target,
         run: { state in
             state.act(on: state.targetQueue) { state, id in
-                let sendsBack = state.attention.items.contains { $0.hasDeadLetters && $0.opens == .queue(id) }
+                let sendsBack = state.monitor.problems.roles[id] == .deadLetters
                 return state.open(
                     .move(
                         from: id, sendsBack: sendsBack, copies: state.copiesDirectory, state.nextTicket(), at: state.now

@@ -83,7 +83,12 @@ final class Listing: Sendable {
         self.refresh = refresh
         // Where the broker filters too, it knows only the names.
         let searchesColumns = !arranger.sendsFilter
-        self.rows = { rows(items($0).value?.items ?? [], $0).map(\.erased) }
+        self.rows = { state in
+            // The queues have their words already, and only the selected one needs them.
+            rows(items(state).value?.items ?? [], state).map {
+                ($0.words.isEmpty ? $0 : $0.explained(by: state.problems[$0.ref])).erased
+            }
+        }
         passing = { all, text in
             do {
                 return (try Filter(text, columns: columns, searchesColumns: searchesColumns).passing(all), nil)

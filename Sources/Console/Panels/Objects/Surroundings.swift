@@ -51,10 +51,10 @@ struct Surroundings {
         -> Self
     {
         let loaded = state.monitor.queues.value?.items ?? []
-        let scope = state.monitor.hasCheckedAllQueues ? "" : " among \(Figures.exact(loaded.count)) loaded"
+        let scope = state.monitor.hasAllQueues ? "" : " among \(Figures.exact(loaded.count)) loaded"
         let queues = loaded.filter(passes)
         guard !queues.isEmpty else { return Self() }
-        return Self(lists: [List(title + scope, queues, QueueRows.columns) { QueueRow(listed: $0, state) }])
+        return Self(lists: [List(title + scope, queues, QueueRows.columns) { QueueRow($0, QueueContext(state)) }])
     }
 
     /// The same, with the charts of the object first.

@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 
@@ -20,15 +21,13 @@ struct ConfirmSummary: Sendable {
     init?(_ monitor: MonitorState) {
         guard let page = monitor.recent(monitor.channels), !monitor.areStatisticsOff else { return nil }
         if monitor.capabilities?.product != .lavinMQ { waiting = 0 }
+        late = monitor.problems.open.count { $0.kind == .unconfirmed }
         for channel in page.items {
-
             if channel.confirm == true {
                 confirming += 1
                 waiting? &+= channel.messagesUnconfirmed ?? 0
                 if let confirms = channel.messageStats?.confirm?.rate { rate = (rate ?? 0) + confirms }
-                let finding = ChannelRows.finding(channel)
-                if finding == .unconfirmed { late += 1 }
-                if finding == .refused { refused += channel.refusedRate ?? 0 }
+                refused += channel.refusedRate ?? 0
             } else if channel.publishRate > 0, channel.transactional != true {
                 unsafe.append(channel)
             }
@@ -42,6 +41,12 @@ extension ChannelInfo {
 }
 
 extension MonitorState {
+    /// The answer for a list that only some panels poll; nil if the broker's totals are much newer.
+    func recent<Value>(_ sample: Sample<Value>) -> Value? {
+        guard let (listed, counted) = both(sample.sampledAt, overview.sampledAt) else { return sample.value }
+        return counted - listed <= max(sample.interval, .seconds(5)) * 2 ? sample.value : nil
+    }
+
     /// The alarm that blocks all publishers: "memory" or "disk". Their channels look healthy meanwhile.
     var blockingAlarm: String? { (nodes.value ?? []).flatMap(NodeRows.alarms).first { $0 != "partition" } }
 

@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 
@@ -37,11 +38,14 @@ struct Dashboard: Sendable {
 
     init() {}
 
-    init(_ monitor: MonitorState, queues rows: [QueueRow]) { fill(monitor, rows) }
+    init(_ monitor: MonitorState, queues rows: [QueueRow], problems: ShownProblems) {
+        fill(monitor, rows)
+        addRoutes(monitor, problems)
+    }
 
     private mutating func fill(_ monitor: MonitorState, _ rows: [QueueRow]) {
         queues = Self.ordered(rows, name: \.id) { row in
-            let trouble = row.isLosing ? 3 : row.isStalled || row.isRefusing ? 2 : row.isProblem ? 1 : 0
+            let trouble = row.severity == .critical ? 3 : row.isStalled || row.overflows ? 2 : row.isProblem ? 1 : 0
             let traffic = Self.mean(row.points) { $0.hasOnlyCounts ? nil : max($0.publish ?? 0, $0.deliver ?? 0) }
             return [trouble, Self.magnitude(traffic), Self.magnitude(row.queue.messagesReady.map(Double.init))]
         }
@@ -60,7 +64,6 @@ struct Dashboard: Sendable {
             let points = monitor.history.object(.channel(channel.name))
             return [Self.magnitude(Self.mean(points) { ($0.incoming ?? 0) + ($0.outgoing ?? 0) })]
         }
-        addRoutes(monitor)
     }
 
     /// Keeps the queues in the order of an earlier dashboard, as under a dialog.
@@ -69,7 +72,7 @@ struct Dashboard: Sendable {
         (queues, unacked) = (old.queues.compactMap { fresh[$0.id] }, old.unacked.compactMap { fresh[$0.id] })
     }
 
-    private mutating func addRoutes(_ monitor: MonitorState) {
+    private mutating func addRoutes(_ monitor: MonitorState, _ problems: ShownProblems) {
         let exchanges = monitor.exchanges.value?.items ?? []
         let wiring = monitor[.wiring].value
         let targets = Set(wiring?.bindings.values.joined().map(\.destinationID) ?? [])
@@ -77,7 +80,7 @@ struct Dashboard: Sendable {
         var places: [ObjectRef: Int] = [:]
         for exchange in exchanges { rates[.exchange(exchange.id)] = exchange.publishIn?.rate }
         for (place, row) in queues.enumerated() where targets.contains(row.id) {
-            (rates[.queue(row.id)], places[.queue(row.id)]) = (row.queue.rate(\.publish), place)
+            (rates[.queue(row.id)], places[.queue(row.id)]) = (row.inRate, place)
         }
         func branches(_ exchange: ExchangeInfo) -> [Branch]? {
             guard !exchange.name.isEmpty else { return wiring.flatMap { direct(in: exchange.vhost, $0) } }
@@ -105,7 +108,7 @@ struct Dashboard: Sendable {
         let shown = all.filter { traffic($0) > 0 || $0.branches?.isEmpty == false }
 
         routes = Self.ordered(shown, name: \.exchange.id) {
-            [ExchangeRows.dropsAll($0.exchange) ? 1 : 0, Self.magnitude(traffic($0))]
+            [problems[.exchange($0.exchange.id)].count, Self.magnitude(traffic($0))]
         }
     }
 

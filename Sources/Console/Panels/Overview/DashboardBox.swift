@@ -7,9 +7,9 @@ enum DashboardBox: CaseIterable, Sendable {
     case attention, queues, exchanges, clients, nodes, messages, confirms, unacked
 
     /// The panel that shows all of it.
-    var panel: PanelID? {
+    var panel: PanelID {
         switch self {
-        case .attention: nil
+        case .attention: .diagnosis
         case .queues, .messages: .queues
         case .exchanges: .exchanges
         case .clients, .confirms: .channels

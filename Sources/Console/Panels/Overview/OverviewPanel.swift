@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -10,23 +11,22 @@ extension PanelID {
 /// The broker at a glance, as a dashboard of boxes. One box has the focus, and the keys act on its selected row.
 struct OverviewPanel: Panel {
     static let title = PanelTitle(name: "overview", tab: "Overview", key: "1", summary: "the broker at a glance")
-    static let polls: Set<Resource> = [.list(.channels), .list(.exchanges), .list(.logQueues), .list(.wiring)]
+    static let polls: Set<Resource> = [.list(.channels), .list(.exchanges), .list(.wiring)]
     static let hides = HiddenObjects.otherUsers
     static let vhostPanel: PanelID? = .queues
     static let actions = PanelActions(
-        list: [.nextBox, .previousBox, .chartSpan, .declareQueue, .filter, .undo] + rowActions.map(\.0))
+        list: [.nextBox, .previousBox, .chartSpan, .declareQueue, .filter, .undo, .mute] + rowActions.map(\.0))
 
     /// The actions on the selected row, each with the panels whose objects it takes.
     private static let rowActions: [(Action, [PanelID])] = [
         (.purgeQueue, [.queues]), (.deleteQueue, [.queues]), (.browse, [.queues]), (.move, [.queues]),
-        (.bind, [.queues, .exchanges]), (.publish, [.queues, .exchanges]), (.closeConnection, [.queues, .channels]),
+        (.bind, [.queues, .exchanges]), (.publish, [.queues, .exchanges]), (.closeConnection, [.channels]),
         (.faultMenu, [.nodes]), (.restartNode, [.nodes]),
     ]
 
     var dashboard = Dashboard()
     var traffic = TrafficLog()
     var span = TrafficLog.Span.minute
-    var clock = ProblemClock()
     var ranking = QueueRanking()
     /// The box and the rows that the user has chosen.
     private var chosenBox: DashboardBox?
@@ -45,7 +45,7 @@ struct OverviewPanel: Panel {
             declared = nil
             return []
         }
-        return [QueueRow(listed: QueueInfo(vhost: id.vhost, name: id.name), state)]
+        return [QueueRow(QueueInfo(vhost: id.vhost, name: id.name), QueueContext(state))]
     }
 
     mutating func select(_ ref: ObjectRef?, in box: DashboardBox) {
@@ -82,14 +82,8 @@ struct OverviewPanel: Panel {
         return state[Self.self].ranking.follow(monitor, at: now)
     }
 
-    /// The client of a channel, or one that blocks a queue.
     static func client(_ ref: ObjectRef, _ monitor: MonitorState) -> Client? {
-        guard ref.panel == .queues else { return ChannelsPanel.client(ref, monitor) }
-        let loaded = [monitor.queue.value].compactMap { $0 } + (monitor.queues.value?.items ?? [])
-        let queue = (loaded + (monitor.counted?.offPage ?? [])).first { $0.id == ref.id }
-        let consumers = queue.flatMap { $0.consumerDetails ?? monitor[.wiring].value?.consumers(of: $0) }
-        let details = consumers?.first { $0.active != false && $0.ackRequired != false }?.channelDetails
-        return details.flatMap(Client.init)
+        ref.panel == .channels ? ChannelsPanel.client(ref, monitor) : nil
     }
 
     /// The queues that a broker with many of them is asked for one by one.
@@ -106,7 +100,7 @@ struct OverviewPanel: Panel {
     /// The box that receives the keys. Until the user chooses, that is the problems if there are any.
     static func focus(_ state: ConsoleState) -> DashboardBox {
         let box =
-            state[Self.self].chosenBox ?? (state.attention.items.isEmpty && state.problem == nil ? .queues : .attention)
+            state[Self.self].chosenBox ?? (state.verdict.alarms.isEmpty && state.problem == nil ? .queues : .attention)
         return box == .clients && layout(state, focus: .queues).areas[box] == nil ? .queues : box
     }
 
@@ -125,25 +119,24 @@ struct OverviewPanel: Panel {
         return box.view(state).slots(TitledBox.inside(area).size, selected: selection(in: box, state))
     }
 
-    static func target(_ state: ConsoleState) -> ObjectRef? { selection(in: focus(state), state) }
+    /// The selected row of the box that has the focus.
+    static func selection(_ state: ConsoleState) -> ObjectRef? { selection(in: focus(state), state) }
+
+    static func target(_ state: ConsoleState) -> ObjectRef? { selection(state).flatMap(state.object) }
 
     static func refusal(of action: Action, _ state: ConsoleState) -> String? {
-        if action == .open {
-            return focus(state).panel == nil && target(state) == nil ? "nothing needs attention" : nil
-        }
+        if action == .closeConnection, !state.clientsAtFault.isEmpty { return nil }
         guard let kinds = rowActions.first(where: { $0.0 == action })?.1 else { return nil }
         guard let ref = target(state), kinds.contains(ref.panel) else {
+            if action == .closeConnection { return "no client is selected, and none is at fault here" }
             let box = kinds[0] == .nodes ? "Nodes" : "Queues"
             return "no \(kinds[0].noun ?? "row") is selected; \(state.keyName(of: .nextBox)) leads to the box \(box)"
         }
-        guard action == .closeConnection, ref.panel == .queues else { return nil }
-        let isStalled = state[Self.self].dashboard.queues.contains { $0.id == ref.id && $0.isStalled }
-        if !isStalled { return "no consumer blocks this queue" }
-        return client(ref, state.monitor) == nil ? "the client of its consumer is not known" : nil
+        return nil
     }
 
     static func perform(_ action: Action, _ state: inout ConsoleState) -> [Effect]? {
-        let (box, ref) = (focus(state), target(state))
+        let (box, ref) = (focus(state), selection(state))
         if let step = action.step?.lines(height: slots(of: box, state).count) {
             let targets = box.view(state).targets
             guard let here = targets.firstIndex(where: { $0 == ref }) else { return [] }
@@ -153,16 +146,18 @@ struct OverviewPanel: Panel {
         }
         // The boxes show too few rows to filter them, so their panel does that.
         if action == .filter {
-            let panel = box.panel.flatMap { $0.listing == nil ? nil : $0 } ?? .queues
+            let panel = box == .attention || box.panel.listing == nil ? .queues : box.panel
             state[panel].opened = nil
             return state.show(panel, by: .intoObject) + state.perform(.filter)
         }
         // The row stays selected while the user works with it.
         if action.needsSelection { state[Self.self].select(ref, in: box) }
-        guard action == .open, let panel = box.panel else { return nil }
+        guard action == .open else { return nil }
+        if let ref, state.problem(at: ref) != nil { return state.open(ref) }
+        let panel = box.panel
         state[panel].opened = nil
         let effects = state.show(panel, by: .intoObject)
-        guard let ref, ref.panel == panel else { return effects }
+        guard let ref, ref.panel == panel, box != .attention else { return effects }
         guard let row = state.list.rows.firstIndex(where: { $0.ref == ref }) else { return effects + state.open(ref) }
         state.list.select(row: row)
         return effects
@@ -183,7 +178,7 @@ struct OverviewPanel: Panel {
         func hits(_ area: Rect, _ column: Int, _ row: Int) -> Bool {
             (area.column..<area.endColumn).contains(column) && (area.row..<area.endRow).contains(row)
         }
-        let (focused, selected) = (focus(state), target(state))
+        let (focused, selected) = (focus(state), selection(state))
         guard let (box, area) = layout(state, focus: focused).areas.first(where: { hits($0.value, column, row) })
         else { return [] }
         let inside = TitledBox.inside(area)
@@ -220,7 +215,7 @@ struct OverviewPanel: Panel {
         let (view, inside, selected) = (box.view(state), TitledBox.inside(area), selection(in: box, state))
         let slots = view.slots(inside.size, selected: selected)
         var border = view.border(inside.size, slots)
-        border.key = state.isSnapshot ? nil : border.key ?? box.panel.map { state.keyName(of: .show($0)) }
+        border.key = state.isSnapshot ? nil : border.key ?? state.keyName(of: .show(box.panel))
         border.isFocused = hasFocus
         canvas.draw(border, in: area) { view.draw(slots, &$0) }
         if box != .attention, state.showsOldFigures || view.isStale { canvas.restyle(inside, .stale) }
@@ -265,23 +260,35 @@ extension Action {
 }
 
 extension ConsoleState {
-    /// Finds the problems for the header, and makes the rows of the overview if it is open.
+    /// Notes the traffic, and makes the rows of the overview if it is open.
     mutating func updateOverview(hasSameLists: Bool = false) {
-        attention = Attention(monitor, queues: hasSameLists ? attention.queues : Attention.Queues(self))
         var own = self[OverviewPanel.self]
         if past.shownTime == nil {
-            own.clock.see(attention.items, monitor)
             own.traffic.record(monitor, waiting: ConfirmSummary(monitor)?.waiting)
         } else if playback != nil {
             own.traffic = TrafficLog()
             own.traffic.record(monitor, waiting: ConfirmSummary(monitor)?.waiting)
         }
         if panel == .overview, !hasSameLists {
-            let (old, rows) = (own.dashboard, attention.queues.rows)
+            let (old, rows) = (own.dashboard, loadedQueues)
             let unlisted = own.unlisted(among: rows, self)
-            own.dashboard = Dashboard(monitor, queues: rows + unlisted)
+            own.dashboard = Dashboard(monitor, queues: rows + unlisted, problems: problems)
             if dialog?.freezesRows == true { own.dashboard.keepOrder(of: old) }
         }
         self[OverviewPanel.self] = own
+    }
+
+    /// All loaded queues with their consumers, even if their list is filtered.
+    private var loadedQueues: [QueueRow] {
+        let (wiring, context) = (monitor[.wiring].value, QueueContext(self))
+        let unlisted = (monitor.counted?.offPage ?? []).map { QueueRow($0, context) }
+        return (queues.loaded.compactMap(\.queueRow) + unlisted).map { row in
+            guard row.queue.consumers != 0, row.queue.consumerDetails == nil,
+                let consumers = wiring?.consumers(of: row.queue)
+            else { return row }
+            var queue = row.queue
+            queue.consumerDetails = consumers
+            return QueueRow(queue, context)
+        }
     }
 }

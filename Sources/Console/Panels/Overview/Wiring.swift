@@ -1,6 +1,6 @@
+import Diagnosis
 import ManagementModel
 import Monitor
-import Policy
 
 /// What connects exchanges, queues and clients: the bindings and the consumers. Both change seldom, and brokers send
 /// them without pages. So a large broker is asked only for a part.
@@ -31,6 +31,13 @@ struct Wiring: Equatable, Sendable, Codable {
     /// The consumers of a queue; nil if they are unknown, or if the queue counts another number by now.
     func consumers(of queue: QueueInfo) -> [ConsumerInfo]? {
         consumers[queue.id].flatMap { $0.count == queue.consumers ? $0 : nil }
+    }
+
+    /// What it tells the diagnosis.
+    fileprivate var readings: [Reading] {
+        guard hasAllBindings else { return [] }
+        return [.bindings(Array(bindings.values.joined()))]
+            + (consumersGap == nil ? [.consumers(Array(consumers.values.joined()))] : [])
     }
 
     /// - Throws: If the broker does not answer. A part that it refuses is left out.
@@ -76,31 +83,6 @@ struct Wiring: Equatable, Sendable, Codable {
 extension PolledList<Wiring> {
     static let wiring = Self(
         "wiring", minInterval: .seconds(20), rowCount: { $0.bindings.values.reduce(0) { $0 + $1.count } },
+        readings: { $0.readings },
         fetch: { endpoint, vhost throws(EndpointError) in try await Wiring.read(endpoint, vhost: vhost) })
-}
-
-extension MonitorState {
-    /// The queues to which these queues send their dead letters, as far as the bindings are known. A delay queue does
-    /// not count: its target gets work, not failures.
-    func deadLetterQueues(of sources: [QueueRow]) -> Set<QueueID> {
-        let wiring = self[.wiring].value
-        var targets: Set<QueueID> = []
-        var seen: Set<[String?]> = []
-        for row in sources {
-            let (source, rules) = (row.id, QueueRules(row.queue))
-            guard let exchange = rules.deadLetterExchange, row.queue.consumers != 0 || Delay(row.queue) == nil,
-                seen.insert([source.vhost, exchange, rules.deadLetterKey]).inserted
-            else { continue }
-            if exchange.isEmpty, let key = rules.deadLetterKey {
-                targets.insert(QueueID(vhost: source.vhost, name: key))
-            }
-            let bindings = (wiring?.bindings(from: ObjectID(vhost: source.vhost, name: exchange)) ?? [])
-                .filter { $0.destinationType == .queue }
-            // An exchange that feeds the source routes other messages too, so there the key decides.
-            let isShared = bindings.contains { $0.destinationID == source }
-            targets.formUnion(
-                bindings.filter { !isShared || $0.routingKey == rules.deadLetterKey }.map(\.destinationID))
-        }
-        return targets
-    }
 }

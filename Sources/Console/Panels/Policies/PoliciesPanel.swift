@@ -37,7 +37,7 @@ struct PoliciesPanel: Panel {
     static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings {
         let monitor = state.monitor
         var surroundings = Surroundings()
-        guard monitor.hasCheckedAllQueues, let policy = monitor.policies.value?.first(where: { $0.ref == ref })
+        guard monitor.hasAllQueues, let policy = monitor.policies.value?.first(where: { $0.ref == ref })
         else { return surroundings }
         let queues = (monitor.queues.value?.items ?? []).filter { $0.vhost === policy.vhost }
         let groups = [
@@ -45,7 +45,7 @@ struct PoliciesPanel: Panel {
             ("Queues without a policy", queues.filter { $0.policy == nil && $0.operatorPolicy == nil }),
         ]
         surroundings.lists = groups.filter { !$1.isEmpty }.map { title, queues in
-            Surroundings.List(title, queues, QueueRows.columns) { QueueRow(listed: $0, state) }
+            Surroundings.List(title, queues, QueueRows.columns) { QueueRow($0, QueueContext(state)) }
         }
         return surroundings
     }

@@ -13,10 +13,11 @@ extension ConsoleState {
         return queue
     }
 
-    /// The same queue with its findings.
-    var targetRow: QueueRow? {
-        knownQueue.map { QueueRow(listed: $0, self, replicas: replicas(of: $0.id)) }
-    }
+    /// The same queue with its problems.
+    var targetRow: QueueRow? { knownQueue.map { QueueRow($0, QueueContext(self)) } }
+
+    /// The explanation of that queue.
+    var targetWords: RowWords? { targetRow.map { RowWords($0, replicas: replicas(of: $0.id)) } }
 
     /// What the members of a quorum queue report; empty unless the queue is open.
     private func replicas(of id: QueueID) -> [ReplicaStatus] {
@@ -49,5 +50,15 @@ extension QueueInfo {
         self.members = replicas.map(\.node)
         self.online = self.online?.filter { node in replicas.contains { $0.node == node && $0.isUp } }
         self.leader = replicas.first { $0.state == "leader" }?.node ?? self.leader
+    }
+}
+
+extension ConsoleState {
+    /// The queues with problems, from all pages; nil unless "only problems" lists those of many queues.
+    var troubledQueues: Page<QueueInfo>? {
+        guard queues.problemsOnly, let counted = monitor.counted, let page = monitor.queues.value else { return nil }
+        let loaded = Dictionary((counted.offPage + page.items).map { ($0.id, $0) }) { $1 }
+        let troubled = counted.counts.entries.filter { !problems[.queue($0.id)].isEmpty }
+        return counted.counts.entries.isEmpty ? nil : Page(whole: troubled.map { loaded[$0.id] ?? QueueInfo($0) })
     }
 }

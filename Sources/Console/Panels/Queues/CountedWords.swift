@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Pattern
@@ -53,14 +54,8 @@ extension MonitorState {
     /// Whether only the counts of a listed queue are known.
     func hasOnlyCounts(of id: QueueID) -> Bool { counted.map { $0.readAt[id] == nil } ?? false }
 
-    /// Those of some queues that may have a problem unseen: they are not read in full, nor known to be empty or gone.
-    func unchecked(among ids: Set<QueueID>) -> Set<QueueID> {
-        if hasCheckedAllQueues { return [] }
-        let read = (queues.value?.items ?? []).filter { !hasOnlyCounts(of: $0.id) } + (counted?.offPage ?? [])
-        let unread = ids.subtracting(read.map(\.id))
-        guard let entries = counted?.counts.entries else { return unread }
-        return unread.intersection(entries.lazy.filter { $0.ready != 0 || $0.unacknowledged != 0 }.map(\.id))
-    }
+    /// Whether the list has all queues with all their figures.
+    var hasAllQueues: Bool { queues.value.map { counted == nil && $0.itemCount >= $0.totalCount } ?? false }
 
     /// Whether the lists are the same as in the previous state, with all that the rows of the queues are made of.
     func hasSameLists(as old: MonitorState) -> Bool {
@@ -69,28 +64,12 @@ extension MonitorState {
             && queue.value?.id == old.queue.value?.id
             && queue.value?.consumerDetails == old.queue.value?.consumerDetails
             && exchanges == old.exchanges && channels == old.channels
-            && self[.logQueues].value == old[.logQueues].value && self[.wiring].value == old[.wiring].value
+            && problems.revision == old.problems.revision && self[.wiring].value == old[.wiring].value
     }
 
     /// When the oldest counts in the list of queues were read.
     var queuesCountedAt: Duration? {
         let isMixed = counted?.counts.missing.isEmpty == false
         return queues.sampledAt.map { isMixed ? $0 - QueueCounts.missingNodesInterval : $0 }
-    }
-}
-
-extension QueueRow {
-    /// A listed queue. Counts alone give no findings: a queue without consumers may be a delay queue or a stream.
-    convenience init(listed queue: QueueInfo, _ state: ConsoleState, replicas: [ReplicaStatus] = []) {
-        self.init(listed: queue, QueueContext(state), replicas: replicas)
-    }
-
-    convenience init(listed queue: QueueInfo, _ context: QueueContext, replicas: [ReplicaStatus] = []) {
-        let readAt = context.readAt?[queue.id]
-        // A row of a counted list gets its newest point when it is read, after the list.
-        self.init(
-            queue, seen: context.history.queue(queue.id), at: max(context.listedAt, readAt ?? .zero),
-            replicas: replicas,
-            hasOnlyCounts: queue.state == nil && context.readAt != nil && readAt == nil, in: context)
     }
 }

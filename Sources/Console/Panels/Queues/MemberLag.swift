@@ -26,7 +26,7 @@ struct MemberLag: Hashable, Sendable {
         entries.map { "\(node) is \(Figures.exact($0)) log entries behind" } ?? "\(node) does not answer"
     }
 
-    /// The finding for lagging members among some number of them.
+    /// What it means that some of a number of members lag.
     static func sentence(_ lags: [MemberLag], members: Int) -> String {
         let spare = members - lags.count - (members / 2 + 1)
         let outlook =

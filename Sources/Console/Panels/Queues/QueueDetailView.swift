@@ -15,7 +15,7 @@ enum QueueDetailView {
 
         init(_ row: QueueRow, _ state: ConsoleState) {
             let whole = Rect(state.panelSize)
-            words = state.problem.map { RowWords(text: $0, role: .critical) } ?? RowWords(row)
+            words = state.problem.map { RowWords(text: $0, role: .critical) } ?? state.targetWords ?? RowWords(row)
             // A narrow box keeps two lines for the sentence, so that the boxes stand still when the sentence changes.
             let sentence = max(whole.columns < 120 ? 2 : 1, words.lines(width: whole.columns - 4, limit: 2).count)
             summary = whole.top(whole.rows >= 14 ? 4 + sentence : whole.rows >= 9 ? 5 : 3)

@@ -69,7 +69,7 @@ struct QueueMembers {
                 if node == queue.node { return ([node, "LEADER"], .text) }
                 let isInSync = queue.synchronisedMirrors?.contains(node) == true
                 return ([node, isInSync ? "mirror, in sync" : "mirror, NOT in sync"], isInSync ? .text : .warning)
-            }) + [.empty, .row(QueueFinding.mirrored.sentence, .warning, nil)]
+            }) + [.empty, .row(RowWords.mirrorsAdvice, .warning, nil)]
     }
 
     /// Heads and rows. A row begins with a node, which it opens; figures follow its role.

@@ -94,7 +94,9 @@ extension QueueInfo {
 
     /// The same for a person.
     var deadLetterTarget: String {
-        deadLetterExchange.map { $0.isEmpty ? "the default exchange" : "exchange \($0)" } ?? "its dead-letter exchange"
+        guard let exchange = deadLetterExchange else { return "its dead-letter exchange" }
+        return exchange.isEmpty
+            ? QueueRules(self).deadLetterKey.map { "queue \($0)" } ?? "the default exchange" : "exchange \(exchange)"
     }
 
     /// How many of its members are down; nil if it has none, or the broker does not say.

@@ -31,7 +31,7 @@ struct QueuePager: ListArranger {
     }
 
     func filterChanged(_ state: inout ConsoleState) -> [Effect] {
-        // Queues that fit one page are filtered here, so that the header still sees the problems of all.
+        // Queues that fit one page are filtered here, so that the diagnosis can use the same answer.
         let fitsPage = (state.monitor.overview.value?.objectTotals.queues ?? .max) <= state.pageRequest.pageSize
         Filter<QueueInfo>(unchecked: fitsPage ? "" : state.list.filter).apply(to: &state.pageRequest)
         return [.monitor(.list(state.pageRequest))]
@@ -96,10 +96,6 @@ struct QueuePager: ListArranger {
             if counted.map({ $0.filter != list.filter }) ?? isLocal, !scope.isWhole {
                 parts.append(("\(Figures.exact(list.rows.count)) of this page match", .warning))
             }
-        }
-        if list.problemsOnly, counted != nil {
-            let unread = page.items.count { state.monitor.hasOnlyCounts(of: $0.id) }
-            if unread > 0 { parts.append(("\(Figures.exact(unread)) not checked yet", .warning)) }
         }
         parts += counted?.summary(state) ?? []
         if state.monitor.wantedQueues != state.monitor.listedQueues, state.monitor.queues.error == nil {

@@ -1,8 +1,8 @@
+import Diagnosis
 import ManagementModel
 import Monitor
-import Pattern
 
-/// A queue with its findings. They are computed once for each answer, not for each frame.
+/// A queue with what the diagnosis says of it.
 ///
 /// A class, because a queue has many figures, which a structure would copy whenever rows are sorted or filtered.
 final class QueueRow: Sendable {
@@ -11,54 +11,55 @@ final class QueueRow: Sendable {
     let queue: QueueInfo
     /// How many deliveries its consumers may hold together; `nil` if that is unknown.
     let unackedLimit: UnackedLimit?
-    /// What deserves attention, the worst first.
-    let findings: [QueueFinding]
+    /// Its problems that are not muted, with causes before their effects.
+    let problems: [Problem]
+    let purpose: QueueRole
+    let uncounted: UncountedTraffic?
     /// Its past figures, and when the newest were read.
     let points: Ring<QueuePoint>
     let seenAt: Duration
 
-    init(
-        _ queue: QueueInfo, seen points: Ring<QueuePoint>, at time: Duration = .zero, replicas: [ReplicaStatus] = [],
-        hasOnlyCounts: Bool = false, in context: QueueContext? = nil
-    ) {
-        (id, self.queue, self.points, seenAt) = (queue.id, queue, points, time)
-        unackedLimit = UnackedLimit(queue.consumerDetails)
-        findings =
-            hasOnlyCounts
-            ? []
-            : QueueFinding.all(
-                of: queue, limit: unackedLimit, seen: points, replicas: replicas, in: context)
+    init(_ queue: QueueInfo, _ context: QueueContext) {
+        (id, self.queue, points) = (queue.id, queue, context.history.queue(queue.id))
+        // A row of a counted list gets its newest point when it is read, after the list.
+        seenAt = max(context.listedAt, context.readAt?[id] ?? .zero)
+        (unackedLimit, problems) = (UnackedLimit(queue.consumerDetails), context.problems[.queue(id)])
+        (purpose, uncounted) = (context.log.roles[id] ?? .work, context.log.uncounted[id])
     }
 
+    /// That of its worst problem.
+    var severity: Problem.Severity { problems.map(\.severity).max() ?? .info }
+
     /// Whether the queue needs attention.
-    var isProblem: Bool { findings.contains { $0.severity > .notice } }
+    var isProblem: Bool { severity > .info }
 
-    /// Whether deliveries are held and nothing is acknowledged.
-    var isStalled: Bool { findings.contains { if case .stalled = $0 { true } else { false } } }
+    /// Whether its consumers hold messages that they should have acknowledged.
+    var isStalled: Bool { has(.stuckConsumer, .consumerTimeout, .hoardingConsumer, .unackedGrowth) }
+    var lacksConsumer: Bool { has(.noConsumer) }
+    /// Whether messages that should be ready are dropped or refused.
+    var overflows: Bool { has(.queueFull, .messagesExpire) }
 
-    /// Whether messages are ready and the queue has no consumer.
-    var lacksConsumer: Bool { findings.contains { if case .noConsumer = $0 { true } else { false } } }
+    private func has(_ kinds: Problem.Kind...) -> Bool {
+        problems.contains { $0.severity > .info && kinds.contains($0.kind) }
+    }
 
-    /// Whether messages are being lost.
-    var isLosing: Bool { discard?.isLoss == true }
+    /// The messages that come in and go out per second; nil if they are not known, or not counted.
+    var inRate: Double? { rate(queue.rate(\.publish), adding: uncounted?.incoming) }
+    var outRate: Double? { rate(queue.rate(\.deliverGet), adding: uncounted?.outgoing) }
+    var ackRate: Double? { rate(queue.rate(\.ack), adding: uncounted?.outgoing.map { _ in .unknown }) }
 
-    /// Whether publishes are being refused.
-    var isRefusing: Bool { discard?.isRefusal == true }
-
-    var discard: Discard? {
-        for case .discards(let discard) in findings { return discard }
-        return nil
+    private func rate(_ counted: Double?, adding other: UncountedTraffic.Rate?) -> Double? {
+        switch other {
+        case nil: counted
+        case .measured(let rate)?: (counted ?? 0) + rate
+        case .unknown?: counted == 0 ? nil : counted
+        }
     }
 
     /// Its type in one word; a mirrored queue is a classic one with mirrors.
     var typeWord: String? {
         if queue.type == QueueInfo.mqttQoS0Type { return "MQTT" }
         return queue.type == "classic" && queue.mirrors?.isEmpty == false ? "mirrored" : queue.type
-    }
-
-    /// Whether a queue in this state serves clients.
-    static func worksInState(_ state: String) -> Bool {
-        ["running", "idle", "flow", "syncing", "live"].contains(state)
     }
 
     /// Unacknowledged deliveries and how many the consumers may hold: "50/50", "12/∞", or "3" if the limit is unknown.
@@ -72,24 +73,21 @@ final class QueueRow: Sendable {
     }
 }
 
-/// What the findings need beyond a queue's own figures. It is gathered once for a whole list.
+/// What rows need beyond a queue's own figures. It is gathered once for a whole list.
 final class QueueContext {
     let history: History
     let listedAt: Duration
     /// When each row was read by itself; nil unless the list was made from counts.
     let readAt: [QueueID: Duration]?
-    let logQueues: Set<QueueID>
-    let isMarkedLossy: (_ name: String) -> Bool
-    let missingDeadLetterTarget: (QueueInfo) -> String?
+    let log: ProblemLog
+    let problems: ShownProblems
 
     init(_ state: ConsoleState) {
-        let (monitor, lossy) = (state.monitor, state.settings.context?.lossyQueues ?? [])
+        let monitor = state.monitor
         (history, listedAt, readAt) = (
             monitor.history, monitor.queues.sampledAt ?? monitor.time, monitor.counted?.readAt
         )
-        logQueues = monitor[.logQueues].value ?? []
-        isMarkedLossy = { name in lossy.contains { $0.matches(name) } }
-        missingDeadLetterTarget = monitor.missingDeadLetterTarget
+        (log, problems) = (monitor.problems, state.problems)
     }
 }
 
@@ -117,7 +115,22 @@ enum UnackedLimit: Hashable, Sendable {
     }
 }
 
+/// Both values; nil if one is missing.
+func both<First, Second>(_ first: First?, _ second: Second?) -> (First, Second)? {
+    guard let first, let second else { return nil }
+    return (first, second)
+}
+
 extension QueueInfo {
+    /// Whether it is a stream: its messages stay, read or not.
+    var isStream: Bool { self.type == "stream" }
+
+    /// The count of a stream in words. RabbitMQ, whose streams have members, counts each stored offset as a message
+    /// too.
+    func streamCount(_ count: Int) -> String {
+        (self.members == nil || count == 0 ? "" : "up to ") + Figures.messages(count)
+    }
+
     /// The rate of a counter. RabbitMQ leaves out the counters of events that never happened, so a missing counter is
     /// 0. Nil if there are no statistics at all, or no rates.
     func rate(_ counter: KeyPath<MessageStats, Measured?>) -> Double? {
@@ -136,7 +149,7 @@ extension MessageStats {
 }
 
 extension ObjectRow {
-    /// The queue with its findings; nil in another list.
+    /// The queue with its problems; nil in another list.
     var queueRow: QueueRow? { item as? QueueRow }
 
     /// The queue as the broker reports it; nil in another list.

@@ -1,14 +1,15 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
 
 /// A column of the queues. Its value needs only the queue, so that the monitor can filter 100,000 queues without
-/// working out their findings.
+/// making their rows.
 private struct QueueColumn {
     let plain: Column<QueueInfo>
     /// The field by which the broker sorts the column.
     let sortField: QueueSortField?
-    /// The same column, with what the findings add to its cells.
+    /// The same column, with what the diagnosis adds to its cells.
     let shown: Column<QueueRow>
 
     init(
@@ -36,14 +37,14 @@ enum QueueRows {
         .init(
             .text("STATE", 8, 0, "the queue's state: running, idle, flow, down, minority …") { $0.state }
                 .field("state", "running, idle, flow, down, minority …")
-                .styled(.critical) { $0.state.map(QueueRow.worksInState) == false }, by: .state
+                .styled(.critical) { !$0.isServing }, by: .state
         ),
         .init(
             .count("READY", 6, 0, "messages waiting for a consumer") { $0.messagesReady }.field("ready").dimmedIfZero,
             by: .messagesReady
         ) {
-            $0.written { Figures.count($0.queue.messagesReady) + ($0.isLosing || $0.isRefusing ? "!" : "") }
-                .styled(.warning, if: \.isRefusing).styled(.critical, if: \.isLosing)
+            $0.written { Figures.count($0.queue.messagesReady) + ($0.overflows ? "!" : "") }
+                .styled { $0.overflows ? $0.severity.role : nil }
         },
         .init(
             .count(
@@ -55,14 +56,20 @@ enum QueueRows {
             $0.written { fitted($0.unackedText + ($0.isStalled ? "!" : "")) }.styled(.warning, if: \.isStalled)
         },
         .init(
-            .number("IN/s", 6, 3, "messages published into it per second") { $0.rate(\.publish) }.field("in")
-                .dimmedIfZero, by: .publishRate),
+            .number("IN/s", 6, 3, "messages published into it per second; – if they are not counted") {
+                $0.rate(\.publish)
+            }.field("in")
+                .dimmedIfZero, by: .publishRate
+        ) { $0.written { Figures.rate($0.inRate) } },
         .init(
-            .number("OUT/s", 6, 4, "messages delivered per second") { $0.rate(\.deliverGet) }.field("deliver")
-                .dimmedIfZero, by: .deliverRate),
+            .number("OUT/s", 6, 4, "messages delivered per second; – if they are not counted") { $0.rate(\.deliverGet) }
+                .field("deliver")
+                .dimmedIfZero, by: .deliverRate
+        ) { $0.written { Figures.rate($0.outRate) } },
         .init(
             .number("ACK/s", 6, 5, "acknowledgements per second") { $0.rate(\.ack) }.field("ack").from(90).dimmedIfZero,
-            by: .ackRate),
+            by: .ackRate
+        ) { $0.written { Figures.rate($0.ackRate) } },
         .init(
             .count("CONS", 5, 1, "consumers attached; ! if messages are ready and there is no consumer") {
                 $0.consumers
@@ -118,7 +125,7 @@ enum QueueRows {
 
     static let columns = all.map(\.shown)
 
-    /// The columns for queues without findings.
+    /// The columns for queues as the broker reports them.
     static let plainColumns = all.map(\.plain)
 
     /// The field by which the broker sorts each column that is shown.
@@ -131,11 +138,11 @@ enum QueueRows {
             var queue = queue
             // Only the detail of the selected queue has consumers.
             if let consumers, queue.id == selected { queue.consumerDetails = consumers }
-            let row = QueueRow(listed: queue, context)
+            let row = QueueRow(queue, context)
             // The row gets no words: the listing makes them for the selected queue only.
             return Row(
-                .queue(queue.id), row, role: row.isProblem ? (row.isLosing ? .critical : .warning) : .dim,
-                isUrgent: row.isLosing || row.isStalled || row.isRefusing)
+                .queue(queue.id), row, role: row.isProblem ? row.severity.role : .dim,
+                isUrgent: row.severity == .critical || row.isStalled || row.overflows)
         }
     }
 

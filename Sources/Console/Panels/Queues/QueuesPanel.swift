@@ -10,7 +10,6 @@ extension PanelID {
 /// Every queue, a page at a time.
 struct QueuesPanel: Panel {
     static let title = PanelTitle(name: "queues", tab: "Queues", key: "2", summary: "every queue")
-    static let polls: Set<Resource> = [.list(.logQueues)]
     static let hides = HiddenObjects.otherVhosts
     static let noTarget = "no queue is selected"
     static let paneStarts = QueuePane.allCases.map(\.firstLine)
@@ -21,7 +20,7 @@ struct QueuesPanel: Panel {
 
     static let listing: Listing? = Listing(
         "queue", QueueRows.columns, arranger: QueuePager(), creating: .declareQueue,
-        items: { $0.monitor.queues },
+        items: { state in state.monitor.queues.map { state.troubledQueues ?? $0 } },
         ref: { .queue($0.id) }, unlisted: { .queue($0) },
         totals: QueueRows.totals, export: QueueRows.export, words: queueWords,
         rows: QueueRows.rows)
@@ -99,25 +98,8 @@ extension ObjectRef {
     static func queue(_ id: QueueID) -> ObjectRef { ObjectRef(.queues, id) }
 }
 
-extension PolledList<Set<QueueID>> {
-    /// The queues that are bound to RabbitMQ's log. It is in the vhost `/`, and only if the operator has asked for it.
-    static let logQueues = Self(
-        "queues of the log", isSupported: { $0.product == .rabbitMQ }, minInterval: .seconds(60),
-        fetch: { endpoint, _ throws(EndpointError) in try await fetchLogQueues(endpoint) })
-
-    private static func fetchLogQueues(_ endpoint: any Inspecting) async throws(EndpointError) -> Set<QueueID> {
-        do throws(EndpointError) {
-            let bindings = try await endpoint.bindings(.fromExchange(ObjectID(vhost: "/", name: ExchangeInfo.logName)))
-            return Set(
-                bindings.filter { $0.destinationType == .queue }.map { QueueID(vhost: $0.vhost, name: $0.destination) })
-        } catch .notFound, .forbidden {
-            return []
-        }
-    }
-}
-
 private func queueWords(_ state: ConsoleState) -> RowWords? {
-    var words = state.targetRow.map { RowWords($0) }
+    var words = state.targetWords
     if let shortfall = state.monitor.counted?.shortfall { words?.more = shortfall }
     return words
 }

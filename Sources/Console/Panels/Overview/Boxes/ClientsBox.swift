@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -34,6 +35,6 @@ struct ClientsBox: BoxView {
             .number("IN/s", need: 0) { (Figures.rate($0.messageStats?.publish?.rate), .text) },
             .number("OUT/s", need: 1) { (Figures.rate($0.messageStats?.deliverGet?.rate), .text) },
         ]
-        BoxColumn.drawTable(shown, columns, &canvas) { ($0.title, ChannelRows.finding($0) == nil ? .text : .warning) }
+        BoxColumn.drawTable(shown, columns, &canvas) { ($0.title, state.problems.of($0).first?.severity.role ?? .text) }
     }
 }

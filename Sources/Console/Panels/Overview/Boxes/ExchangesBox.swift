@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -69,7 +70,7 @@ struct ExchangesBox: BoxView {
         let top = FilledChart.roundTop(of: series.flatMap { $0 })
         for (place, route) in shown.enumerated() {
             let (exchange, area) = (route.exchange, slots[place].area)
-            let problem = state.attention.items.first { $0.opens == slots[place].ref }?.role
+            let problem = state.problems[slots[place].ref].first?.severity.role
             let isIdle = (exchange.publishIn?.rate ?? 0) == 0
             let name = (state.monitor.showsVhost ? exchange.vhost + " " : "") + slots[place].ref.name
             let type = exchange.name.isEmpty || end < 30 ? "" : exchange.type ?? ""

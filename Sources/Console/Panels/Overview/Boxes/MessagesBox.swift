@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -21,7 +22,9 @@ struct MessagesBox: BoxView {
         let waiting = size.rows < 3 ? "ready " + Figures.count(ready?.value) : nil
         let growth = size.rows < 6 ? ready?.rate.flatMap { $0 == 0 ? nil : Figures.signedRate($0) + "/s" } : nil
         let trend = [waiting ?? growth.map { _ in "ready" }, whose == nil || waiting == nil ? growth : nil]
-        let notes = [trend.compactMap { $0 }.joined(separator: " "), whose ?? ""].filter { !$0.isEmpty }
+        let others = monitor.problems.uncountedProtocols
+        let uncounted = others.isEmpty ? "" : "\(others.count == 1 ? others[0] : "others than 0-9-1") not counted"
+        let notes = [trend.compactMap { $0 }.joined(separator: " "), whose ?? "", uncounted].filter { !$0.isEmpty }
         let hasRoom = TextWidth.of(notes.joined(separator: ", ")) <= size.columns - 2
         return TitledBox(
             "Messages", count: state[OverviewPanel.self].span.rawValue, key: state.keyName(of: .chartSpan),
@@ -45,9 +48,12 @@ struct MessagesBox: BoxView {
         }
         let growth = ready?.rate ?? 0
         let trend = (growth > 0 ? "growing by " : "draining by ") + Figures.perSecond(abs(growth))
+        let role =
+            state.verdict.alarms.flatMap(\.problems).filter { $0.kind == .unroutable }.map(\.severity).max()?.role
+            ?? .dim
         let lost =
-            remark("reach no queue", monitor.rate(\.dropUnroutable), .critical)
-            + remark("returned", monitor.rate(\.returnUnroutable), .warning)
+            remark("reach no queue", monitor.rate(\.dropUnroutable), role)
+            + remark("returned", monitor.rate(\.returnUnroutable), role)
         let settled = remark("acked", monitor.rate(\.ack)) + remark("redelivered", monitor.rate(\.redeliver))
         return [
             Plot(

@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Policy
@@ -38,13 +39,13 @@ struct QueuesBox: BoxView {
         let shown = slots.compactMap { slot in queues.first { $0.id == slot.ref.id } }
         var columns: [BoxColumn<QueueRow>] = [
             .text("TYPE", need: 4) { ($0.queue.mirrors?.isEmpty == false ? "mirrored" : $0.queue.type ?? "", .dim) },
-            .number("READY", need: 0) { (Figures.count($0.queue.messagesReady), $0.isProblem ? $0.role : .text) },
+            .number("READY", need: 0) { (Figures.count($0.queue.messagesReady), $0.severity.role) },
         ]
         if shown.contains(where: { $0.fill != nil }) {
             columns.append(
                 BoxColumn("OF LIMIT", width: 8, need: 6) { row, area, canvas in
                     guard let fill = row.fill else { return }
-                    let role = fill > 0.8 && row.isProblem ? row.role : .meter
+                    let role = fill > 0.8 && row.isProblem ? row.severity.role : .meter
                     canvas.putMeter(fill, role, column: area.column, row: area.row, width: area.columns)
                 })
         }
@@ -52,17 +53,18 @@ struct QueuesBox: BoxView {
             .number("UNACKED", need: 3) {
                 (Figures.count($0.queue.messagesUnacknowledged), $0.isStalled ? .warning : .text)
             },
-            .number("IN/s", need: 1) { (Figures.rate($0.queue.rate(\.publish)), .text) },
-            .number("OUT/s", need: 2) { (Figures.rate($0.queue.rate(\.deliverGet)), .text) },
+            .number("IN/s", need: 1) { (Figures.rate($0.inRate), .text) },
+            .number("OUT/s", need: 2) { (Figures.rate($0.outRate), .text) },
             .number("CONSUMERS", need: 7) { (Figures.count($0.queue.consumers), $0.lacksConsumer ? .warning : .text) },
             sparkline("READY", .depth, need: 5, shown) { $0.ready },
             sparkline("IN/s", .publish, need: 8, shown) { $0.publish },
         ]
         let showsVhost = state.monitor.showsVhost
         BoxColumn.drawTable(shown, columns, &canvas) { row in
-            let isIdle = (row.queue.messages ?? 0) == 0 && (row.queue.rate(\.publish) ?? 0) == 0
+            let isIdle = (row.queue.messages ?? 0) == 0 && (row.inRate ?? 0) == 0
             return (
-                (showsVhost ? row.id.vhost + " " : "") + row.id.name, row.isProblem ? row.role : isIdle ? .dim : .text
+                (showsVhost ? row.id.vhost + " " : "") + row.id.name,
+                row.isProblem ? row.severity.role : isIdle ? .dim : .text
             )
         }
     }
@@ -92,13 +94,16 @@ enum SelectionCharts {
         canvas.draw(box, in: area) { canvas in
             guard let row else { return }
             let (queue, end) = (row.queue, state.viewedAt)
+            func latest(_ rate: Double?, _ uncounted: UncountedTraffic.Rate?) -> String {
+                rate == nil && uncounted != nil ? "not counted" : Figures.perSecond(rate)
+            }
             Plot.row(
                 [
                     Plot(
-                        name: "in", latest: Figures.perSecond(queue.rate(\.publish)), role: .publish, scale: "rates",
+                        name: "in", latest: latest(row.inRate, row.uncounted?.incoming), role: .publish, scale: "rates",
                         values: row.values(\.publish, endingAt: end)),
                     Plot(
-                        name: "out", latest: Figures.perSecond(queue.rate(\.deliverGet)), role: .deliver,
+                        name: "out", latest: latest(row.outRate, row.uncounted?.outgoing), role: .deliver,
                         scale: "rates", values: row.values(\.deliver, endingAt: end)),
                     Plot(
                         name: "ready", latest: Figures.count(queue.messagesReady), role: .depth,
@@ -132,9 +137,6 @@ enum SelectionCharts {
 }
 
 extension QueueRow {
-    /// The colour of its problem.
-    fileprivate var role: ThemeRole { findings.first?.severity == .critical ? .critical : .warning }
-
     /// The share of its length limit that it uses; nil without a limit.
     fileprivate var fill: Double? {
         let rules = QueueRules(queue)

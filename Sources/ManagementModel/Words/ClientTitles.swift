@@ -1,7 +1,5 @@
-import ManagementModel
-
 extension ClientName {
-    /// What every panel calls a client: its given name, else its product and address; nil if nothing is known.
+    /// What Warren calls a client: its given name, else its product and address; nil if nothing is known.
     fileprivate func title(at address: String?) -> String? {
         // "Pika Python Client Library" would push the address out of its column, and only the address is unique.
         let word = product?.split(separator: " ").first.map(String.init)
@@ -12,22 +10,22 @@ extension ClientName {
 
 extension ChannelDetails {
     /// The client's name, else its product and address.
-    var clientTitle: String? { client.title(at: address ?? connectionName) }
+    public var clientTitle: String? { client.title(at: address ?? connectionName) }
 }
 
 extension ChannelInfo {
     /// Its client and its number: "checkout (1)".
-    var title: String { connectionDetails?.clientTitle.map { "\($0) (\(number ?? 0))" } ?? name }
+    public var title: String { connectionDetails?.clientTitle.map { "\($0) (\(number ?? 0))" } ?? name }
 }
 
 extension ConnectionInfo {
     /// The client's name, else its product and address.
-    var title: String { client.title(at: address ?? name) ?? name }
+    public var title: String { client.title(at: address ?? name) ?? name }
 }
 
 extension ConsumerInfo {
     /// Its client; its tag if the client has said nothing of itself. The tag of a link is only a number.
-    var title: String {
+    public var title: String {
         if isLink { return "its AMQP 1.0 client" }
         return (channelDetails?.client == ClientName() ? nil : channelDetails?.clientTitle) ?? consumerTag
     }

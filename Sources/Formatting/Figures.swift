@@ -64,6 +64,14 @@ package enum Figures {
         }
     }
 
+    /// The same without decimals, and rounded down so that it is a lower bound: "4s", "12m".
+    package static func wholeAge(_ span: Duration) -> String {
+        let seconds = max(0, span.components.seconds)
+        let (size, unit): (Int64, String) =
+            seconds < 100 ? (1, "s") : seconds < 6_000 ? (60, "m") : seconds < 172_800 ? (3_600, "h") : (86_400, "d")
+        return "\(min(seconds / size, 999))\(unit)"
+    }
+
     /// A part of a whole in percent, in up to four cells: "7", "100", "999+".
     package static func percent(_ share: Double) -> String {
         guard share.isFinite, share < 9.995 else { return "999+" }

@@ -1,3 +1,4 @@
+import Diagnosis
 import Foundation
 import ManagementModel
 import Terminal
@@ -8,7 +9,7 @@ import Testing
 @testable import Monitor
 
 /// When the console tells of problems.
-@Suite struct ProblemWatchTests {
+@Suite struct BellTests {
     /// A console on the exchanges, whose broker answers every five seconds. At the start some of its queues have
     /// problems.
     private struct Watcher {
@@ -16,7 +17,7 @@ import Testing
         var nodes = Fixture.nodes
         var queues = Fixture.queues(step: 12)
         var status = MonitorStatus.live
-        var vhost: String?
+        private var examiner = Examiner()
 
         init(notify: Notify = Notify()) throws {
             state = try ContextFixture.console(panel: .exchanges, notify: notify)
@@ -30,16 +31,18 @@ import Testing
                 var monitor = state.past.present ?? state.monitor
                 let time = state.now + .seconds(5)
                 monitor.queues.value = Page(whole: monitor.history.record(queues, at: time))
-                (monitor.nodes.value, monitor.status, monitor.listedQueues.vhost) = (nodes, status, vhost)
+                (monitor.nodes.value, monitor.status) = (nodes, status)
                 (monitor.time, monitor.nodes.sampledAt, monitor.queues.sampledAt) = (time, time, time)
                 monitor.overview.sampledAt = time
+                examiner.examine(&monitor)
                 for case .notify(let notice) in state.update(.monitor(monitor), at: time) { notices.append(notice) }
             }
             return notices
         }
 
-        mutating func addUnreadQueue(_ name: String) {
-            queues.append(Fixture.queue(name, "classic", ready: 7, unacked: 0, rates: (0, 0, 0), consumers: 0))
+        mutating func addCrashedQueue(_ name: String) {
+            queues.append(
+                Fixture.queue(name, "classic", ready: 7, unacked: 0, rates: (0, 0, 0), consumers: 1, state: "crashed"))
         }
     }
 
@@ -47,7 +50,7 @@ import Testing
     func once() throws {
         var watcher = try Watcher()
         watcher.nodes[1].memAlarm = true
-        let text = "rabbit@mq-2 has a memory alarm: publishers are blocked."
+        let text = "rabbit@mq-2: memory alarm: all publishers are blocked."
         #expect(watcher.pass(15).map(\.lines) == [["production: " + text]])
         #expect(watcher.pass(900).isEmpty && watcher.state.status?.text == text)
         watcher.nodes[1].memAlarm = false
@@ -72,13 +75,16 @@ import Testing
     @Test("a storm over several refreshes is one call with the cause first, and the next call waits half a minute")
     func storm() throws {
         var watcher = try Watcher()
-        for number in 1...200 { watcher.addUnreadQueue("q\(number)") }
+        for number in 1...200 { watcher.addCrashedQueue("q\(number)") }
         #expect(watcher.pass(5).isEmpty)
-        watcher.nodes[2].running = false
+        watcher.nodes[2].memAlarm = true
         let calls = watcher.pass(15)
-        #expect(calls.map(\.summary) == ["production: rabbit@mq-3 is down. (and 200 more)"])
+        #expect(
+            calls.map(\.summary) == [
+                "production: rabbit@mq-3: memory alarm: all publishers are blocked. (and 200 more)"
+            ])
         #expect(calls.first?.lines.count == 50)
-        watcher.addUnreadQueue("late")
+        watcher.addCrashedQueue("late")
         #expect(watcher.pass(25).isEmpty)
         #expect(watcher.pass(5).map(\.count) == [1])
     }
@@ -87,33 +93,22 @@ import Testing
     func unreachable() throws {
         var watcher = try Watcher()
         _ = watcher.state.press([",", ","])
-        watcher.addUnreadQueue("new")
-        #expect(watcher.pass(30).map(\.summary) == ["production: new: 7 ready, but no consumer is attached."])
+        watcher.addCrashedQueue("new")
+        #expect(watcher.pass(30).map(\.summary) == ["production: new: unavailable: crashed."])
         watcher.status = .unreachable(.unreachable("mq", reason: "connection refused"))
         #expect(watcher.pass(30).first?.summary.hasPrefix("production: mq cannot be reached") == true)
         #expect(watcher.state.past.shownTime != nil)
     }
 
-    @Test("the problems of another vhost were there before it was listed, also a stuck consumer that shows later")
-    func otherScope() throws {
+    @Test("a muted problem is not told, until it gets worse")
+    func muted() throws {
         var watcher = try Watcher()
-        watcher.vhost = "/"
-        watcher.addUnreadQueue("old")
-        var stuck = Fixture.stalled(ready: 5)
-        stuck.name = "stuck"
-        watcher.queues.append(stuck)
-        #expect(watcher.pass(120).isEmpty)
-        #expect(Attention(watcher.state).items.contains { $0.isStuck && $0.opens.name == "stuck" })
-    }
-
-    @Test("a problem that appears outside the listed queues is told when the whole list is back")
-    func backFromScope() throws {
-        var watcher = try Watcher()
-        watcher.vhost = "other"
-        #expect(watcher.pass(30).isEmpty)
-        watcher.addUnreadQueue("meanwhile")
-        watcher.vhost = nil
-        #expect(watcher.pass(15).flatMap(\.lines) == ["production: meanwhile: 7 ready, but no consumer is attached."])
+        watcher.nodes[1].memAlarm = true
+        _ = watcher.pass(5)
+        _ = watcher.state.press(["1", "i", .enter], every: .milliseconds(400))
+        #expect(watcher.pass(60).isEmpty && watcher.state.verdict.muted.count == 1)
+        watcher.nodes[1].diskFreeAlarm = true
+        #expect(watcher.pass(15).count == 1 && watcher.state.verdict.muted.isEmpty)
     }
 
     @Test("while the board is open a new problem of another context is told, but not those that it opened with")
@@ -123,13 +118,13 @@ import Testing
         _ = state.update(.glance(of: "staging", down), at: state.now + .seconds(5))
         var notices: [Notice] = []
         for case .notify(let notice) in state.update(.tick, at: state.now + .seconds(7)) { notices.append(notice) }
-        #expect(notices.map(\.lines) == [["staging: rabbit@mq-1 is down."]] && notices.first?.contexts == ["staging"])
+        #expect(notices.map(\.lines) == [["staging: rabbit@mq-1: down."]] && notices.first?.contexts == ["staging"])
     }
 
     @Test("the command gets the facts in its environment and its input; no shell and no terminal reads a queue's name")
     func command() async throws {
         var watcher = try Watcher()
-        watcher.addUnreadQueue("$(id)\u{1B}[2J\n")
+        watcher.addCrashedQueue("$(id)\u{1B}[2J\n")
         var notify = Notify()
         notify.command = [
             "sh", "-c", #"printf '%s|' "$WARREN_CONTEXTS" "$WARREN_PROBLEMS" "$WARREN_SUMMARY" "$0"; cat"#, "$HOME",

@@ -1,0 +1,146 @@
+public import ManagementModel
+
+/// One answer of a broker. Every list is complete: it has the objects of all virtual hosts that the user may see.
+public enum Reading: Sendable, Codable {
+    case broker(BrokerTraits)
+    /// Whether the broker answers; the text says why it does not.
+    case contact(failure: String?)
+    case nodes([NodeReport])
+    case overview(Overview)
+    case vhosts([VhostInfo])
+    /// All queues with their statistics.
+    case queues([QueueInfo])
+    /// The counts of all queues, where ``queues(_:)`` would cost too much. They only tell which queues to read one by one.
+    case counts([QueueCounts.Entry])
+    /// All queues without statistics, beside ``counts(_:)``.
+    case settings([QueueInfo])
+    case exchanges([ExchangeInfo])
+    case bindings([BindingInfo])
+    case policies([PolicyInfo])
+    case consumers([ConsumerInfo])
+    case channels([ChannelInfo])
+    case connections([ConnectionInfo])
+    case limits(vhosts: [LimitInfo], users: [LimitInfo])
+    case shovels([ShovelInfo])
+    case federationLinks([FederationLink])
+    case streamReaders([StreamReader])
+    case streamPublishers([StreamPublisher])
+    /// A list could not be read. The text says why, and what to do about it.
+    case failed(Source, reason: String)
+
+    /// The answers to a ``Request``. `past` is nil if the broker keeps no samples.
+    case queue(QueueInfo, past: KeptCounters?)
+    case channelPast(String, KeptCounters)
+    case vhostPast(String, KeptCounters)
+    case userConnections(String, [ConnectionInfo])
+    case links(connection: String, [Link])
+    /// The broker refused a request, or its object is gone.
+    case unanswered(Request)
+
+    /// The list that it has; nil for any other reading.
+    public var source: Source? {
+        switch self {
+        case .nodes: .nodes
+        case .overview: .overview
+        case .vhosts: .vhosts
+        case .queues, .counts: .queues
+        case .settings: .settings
+        case .exchanges: .exchanges
+        case .bindings: .bindings
+        case .policies: .policies
+        case .consumers: .consumers
+        case .channels: .channels
+        case .connections: .connections
+        case .limits: .limits
+        case .shovels: .shovels
+        case .federationLinks: .federationLinks
+        case .streamReaders: .streamReaders
+        case .streamPublishers: .streamPublishers
+        case .broker, .contact, .failed, .queue, .channelPast, .vhostPast, .userConnections, .links, .unanswered: nil
+        }
+    }
+}
+
+/// A list that a diagnosis needs, in the order in which to read them.
+public enum Source: String, CaseIterable, Sendable, Codable {
+    case overview, nodes, vhosts, queues, settings, policies, exchanges, bindings, connections, consumers, channels,
+        limits
+    case shovels
+    case federationLinks = "federation links"
+    case streamReaders = "stream readers"
+    case streamPublishers = "stream publishers"
+}
+
+/// What the rules must know about a broker as a product, and about the user.
+public struct BrokerTraits: Hashable, Sendable, Codable {
+    /// False for Warren and LavinMQ.
+    public var isRabbitMQ: Bool
+    /// As the broker reports it, such as "4.3.6".
+    public var version: String
+    /// How often its statistics change.
+    public var statisticsInterval: Seconds
+    /// Whether it shows the links of AMQP 1.0 connections.
+    public var listsSessions: Bool
+    /// Whether the user sees the connections and channels of other users.
+    public var seesAllClients: Bool
+
+    /// Keeps only what the rules use, so that a recording stays small.
+    public init(_ broker: EndpointCapabilities) {
+        (isRabbitMQ, version, listsSessions) = (broker.product == .rabbitMQ, broker.version, broker.listsSessions)
+        statisticsInterval = broker.product == .warren ? 0 : broker.statisticsInterval / .seconds(1)
+        seesAllClients = broker.user?.has(.monitoring) != false
+    }
+
+    var capabilities: EndpointCapabilities {
+        EndpointCapabilities(product: isRabbitMQ ? .rabbitMQ : .warren, version: version)
+    }
+}
+
+/// The state of one node.
+public struct NodeReport: Hashable, Sendable, Codable {
+    /// In full, such as "rabbit@mq-1".
+    public var name: String
+    /// The monitor's conclusion from the answers of all nodes.
+    public var state: FaultState.State
+    /// Since when it has been in that state; nil if that is not known.
+    public var since: Seconds?
+    /// "memory" and "disk"; nil if the broker does not say.
+    public var alarms: [String]?
+    /// The nodes that it cannot reach, although they run.
+    public var unreachable: [String]
+
+    /// `cutFrom` adds the links that are cut on purpose to the partitions that the node reports.
+    public init(_ node: NodeInfo, state: FaultState.State, since: Seconds? = nil, cutFrom: [String] = []) {
+        (name, self.state, self.since, unreachable) = (
+            node.name, state, since, (node.partitions + cutFrom).distinctNames
+        )
+        guard node.memAlarm != nil || node.memUsed != nil else { return }
+        alarms = [("memory", node.memAlarm), ("disk", node.diskFreeAlarm)].filter { $0.1 == true }.map(\.0)
+    }
+}
+
+/// One link of an AMQP 1.0 client. No counter of the management API includes its messages.
+public struct Link: Hashable, Sendable, Codable {
+    /// The numbers of its session and its handle, which identify it within its connection.
+    let id: [Int]
+    let isConsumer: Bool
+    /// The queue that it consumes.
+    let queue: String?
+    let address: String?
+    let credit: Int?
+    let deliveryCount: Int
+    /// The deliveries that its session has not settled, on any link.
+    let unsettled: Int
+
+    /// The links of a connection's sessions.
+    public static func all(in sessions: [SessionInfo]) -> [Link] {
+        sessions.flatMap { session in
+            (session.incoming.map { ($0, false) } + session.outgoing.map { ($0, true) }).map { link, isConsumer in
+                Link(
+                    id: [session.number ?? 0, link.handle ?? 0], isConsumer: isConsumer, queue: link.queue,
+                    address: link.address, credit: link.credit, deliveryCount: link.deliveryCount.asCount,
+                    unsettled: session.unsettled.asCount)
+            }
+        }
+    }
+}

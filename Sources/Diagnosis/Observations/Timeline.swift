@@ -1,0 +1,122 @@
+/// The values that something has had during the last hour. Equal values in a row take the room of one.
+///
+/// Every duration that it returns is a lower bound: it spans only times at which the value was seen.
+struct Timeline<Value: Equatable & Sendable>: Sendable {
+    struct Row: Sendable {
+        /// The first and the last time at which the value was seen.
+        var time, until: Seconds
+        var value: Value
+    }
+
+    /// After a longer time without a value, the earlier ones say nothing about what lasts.
+    static var maxGap: Seconds { 120 }
+    private static var maxRows: Int { 100 }
+    private static var maxAge: Seconds { 3_600 }
+
+    /// Oldest first.
+    private(set) var rows: [Row] = []
+
+    var last: Value? { rows.last?.value }
+    var start: Seconds { rows.first?.time ?? 0 }
+    var end: Seconds { rows.last?.until ?? 0 }
+    var span: Seconds { end - start }
+
+    mutating func append(_ value: Value, at now: Seconds) {
+        guard now >= end || rows.isEmpty else { return }
+        if now - end > Self.maxGap { rows = [] }
+        if last == value { return rows[rows.count - 1].until = now }
+        rows.append(Row(time: now, until: now, value: value))
+        guard rows.count > Self.maxRows else { return }
+        // The older a row, the wider the gap that it may leave.
+        var previous = -Seconds.infinity
+        rows = rows.filter { row in
+            guard now - row.until < Self.maxAge, row.until - previous >= (now - row.until) / 16 else { return false }
+            previous = row.until
+            return true
+        }
+    }
+
+    /// Notes that the last value still holds.
+    mutating func extend(to now: Seconds) { if !rows.isEmpty, now > end { rows[rows.count - 1].until = now } }
+
+    func map<Other>(_ transform: (Value) -> Other) -> Timeline<Other> {
+        var other = Timeline<Other>()
+        for row in rows {
+            let value = transform(row.value)
+            if other.last == value {
+                other.rows[other.rows.count - 1].until = row.until
+            } else {
+                other.rows.append(.init(time: row.time, until: row.until, value: value))
+            }
+        }
+        return other
+    }
+
+    /// The last value up to some seconds before the end, or else the first.
+    func value(ago: Seconds) -> Value? { (rows.last { $0.time <= end - ago } ?? rows.first)?.value }
+
+    /// The values from `from` to `to` seconds before the end.
+    func values(from: Seconds, to: Seconds = 0) -> [Value] {
+        let first = rows.lastIndex { $0.time <= end - from } ?? 0
+        return rows[first...].prefix { $0.time <= end - to }.map(\.value)
+    }
+
+    /// For how long a condition has held without a break; 0 if it does not hold now.
+    func duration(while condition: (Value) -> Bool) -> Seconds {
+        rows.reversed().prefix { condition($0.value) }.last.map { end - $0.time } ?? 0
+    }
+
+    /// For how long the value has been the same.
+    var unchangedFor: Seconds { rows.last.map { $0.until - $0.time } ?? 0 }
+
+    /// How long the value usually stays the same while a condition holds, by the periods that are over. One long period
+    /// among short ones was an incident and is no habit, unless such periods fill most of the time.
+    func usualPause(while condition: (Value) -> Bool = { _ in true }) -> Seconds {
+        let pauses = rows.dropLast().filter { condition($0.value) }.map { $0.until - $0.time }.sorted(by: >)
+        guard let longest = pauses.first else { return 0 }
+        let elapsed = (rows.last?.time ?? 0) - (rows.first { condition($0.value) }?.time ?? 0)
+        return pauses.reduce(0, +) > elapsed / 2 ? longest : pauses.dropFirst().first ?? 0
+    }
+}
+
+extension Timeline<Int> {
+    /// How much the value has changed in the last seconds, or since the start.
+    func change(over window: Seconds) -> Int { (last ?? 0) - (value(ago: window) ?? 0) }
+
+    /// The same per second. The change is that since the last sample before the window.
+    func rate(over window: Seconds) -> Double {
+        let seenAt = rows.last { $0.time <= end - window }.map { Swift.min($0.until, end - window) } ?? start
+        return Double(change(over: window)) / Swift.max(1, end - seenAt)
+    }
+
+    /// The change in each third of the last seconds, the oldest first; nil if they were not all observed.
+    func thirds(over window: Seconds) -> [Int]? {
+        guard span >= window, window > 0 else { return nil }
+        let marks = [window, window * 2 / 3, window / 3, 0].map { value(ago: $0) ?? 0 }
+        return zip(marks, marks.dropFirst()).map { $1 - $0 }
+    }
+
+    /// Whether it has risen in each third of the last seconds. One jump, such as a purge or an import, has not.
+    func rises(over window: Seconds) -> Bool { thirds(over: window)?.allSatisfy { $0 > 0 } == true }
+
+    /// By how much a level has grown over the last seconds; nil unless it has grown throughout and has not come down again.
+    /// A burst that is worked off does not count.
+    func growth(over window: Seconds) -> Int? {
+        guard let parts = thirds(over: window), parts.allSatisfy({ $0 * 10 > change(over: window) && $0 > 0 }),
+            let early = values(from: window, to: window * 2 / 3).max(), let late = values(from: window / 3).min(),
+            late > early
+        else { return nil }
+        return change(over: window)
+    }
+
+    /// For how long it has been rising without a pause longer than `gap`.
+    func risingFor(gap: Seconds) -> Seconds {
+        end - (rows.dropLast().last { $0.until - $0.time > gap }?.until ?? start)
+    }
+
+    /// For how long it has not fallen.
+    var notFallenFor: Seconds {
+        let fall = rows.indices.dropFirst().last { rows[$0].value < rows[$0 - 1].value }
+        return end - (fall.map { rows[$0].time } ?? start)
+    }
+}

@@ -1,0 +1,88 @@
+import ArgumentParser
+import Config
+import Console
+import Diagnosis
+import Foundation
+import ManagementModel
+import Monitor
+
+/// `warren check`: the console's diagnosis, for cron, CI and scripts.
+struct CheckCommand: AsyncParsableCommand {
+    enum Format: String, ExpressibleByArgument, CaseIterable {
+        case text, json
+    }
+
+    enum Level: String, ExpressibleByArgument, CaseIterable {
+        case warning, critical
+    }
+
+    static let configuration = CommandConfiguration(
+        commandName: "check", abstract: "Print what is wrong on a broker now, and why.",
+        discussion: """
+            It only reads, and prints what the console shows under "Needs attention". Without an address or --context it \
+            checks the broker at \(EndpointOptions.localBroker). Problems that you have muted in the console are listed as \
+            muted, and do not count.
+
+            Exit codes: 1 there is a problem of the level --fail-on; otherwise 69 or 77 if the queues, the nodes or their \
+            alarms could not be read (unreachable, not permitted); otherwise 0.
+            """)
+
+    private static let seconds = 0...3_600
+
+    @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
+    @OptionGroup var remote: EndpointOptions
+
+    @Option(help: ArgumentHelp("Only this vhost, and the nodes.", valueName: "name"))
+    var vhost: String?
+
+    @Option(name: .customLong("for"), help: ArgumentHelp("How long to observe the broker.", valueName: "seconds"))
+    var time = 16
+
+    @Option(help: ArgumentHelp("The mildest problem that makes the exit code 1.", valueName: "level"))
+    var failOn = Level.warning
+
+    @Option(help: "How to write the result.")
+    var format = Format.text
+
+    @Option(
+        help: ArgumentHelp(
+            "Also write what was read to a file, as a fixture for tests.", valueName: "file", visibility: .private))
+    var readings: String?
+
+    func validate() throws {
+        guard Self.seconds.contains(time) else {
+            throw ValidationError("--for: use 0 to \(Self.seconds.upperBound) seconds")
+        }
+    }
+
+    func run() async throws {
+        let file = try readings.map { try FileHandle(forWritingTo: URL(filePath: $0)) }
+        let check = try await remote.orLocalBroker(adding: addresses).withTarget { target in
+            var settings = try target.broker(DisplayOptions.parse([])).settings
+            settings.queues.vhost = vhost ?? settings.queues.vhost
+            if let file { settings.diagnosis.observer = { Self.write($0, to: file) } }
+            do {
+                return try await Check.observe(
+                    target.endpoints, settings: settings, for: .seconds(time),
+                    beside: .standard(environment: ProcessInfo.processInfo.environment))
+            } catch EndpointError.notFound(let what) {
+                throw Failure("--vhost: there is no \(what)", .usage)
+            }
+        }
+        print(format == .text ? check.text : try check.json())
+        if check.verdict.alarms.contains(where: {
+            $0.problem.kind != .brokerUnreachable && (failOn == .warning || $0.severity == .critical)
+        }) {
+            throw ExitCode(ExitStatus.no.rawValue)
+        }
+        if let error = check.failure { throw error.failure }
+    }
+
+    private static func write(_ step: DiagnosisStep, to file: FileHandle) {
+        do {
+            try file.write(contentsOf: JSONEncoder().encode(step) + [UInt8(ascii: "\n")])
+        } catch {
+            Main.standardError("warren: --readings: \(error.systemReason)")
+        }
+    }
+}
