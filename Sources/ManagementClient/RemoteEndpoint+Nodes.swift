@@ -28,10 +28,39 @@ extension RemoteEndpoint: NodeAsking {
 
     /// - Throws: `forbidden` without the tag monitoring.
     public func members(of queue: QueueID) async throws(EndpointError) -> [ReplicaStatus] {
-        let request = Transport.Request(
-            method: .GET, path: Self.path("queues/quorum", queue) + "/status", resource: Self.title("queue", queue),
-            tagNeeded: "monitoring")
-        return try Transport.decode(try await links.status.perform(request), what: request.resource)
+        try await ask(Self.path("queues/quorum", queue) + "/status", Self.title("queue", queue), over: links.status)
+    }
+
+    /// `GET /api/version` and `/api/whoami`, which are asked only once.
+    public func identity() async throws(EndpointError) -> EndpointCapabilities {
+        if let known = links.identity.withLock({ $0 }) { return known }
+        let version: String = try await ask("/api/version", "its version", over: links.status)
+        var overview = Overview()
+        overview.rabbitmqVersion = version
+        var identity = EndpointCapabilities(remote: overview)
+        identity.user = try await ask("/api/whoami", "the user", over: links.status)
+        links.identity.withLock { $0 = identity }
+        return identity
+    }
+
+    /// From `ra_metrics`, at the named addresses or else at the usual port of the endpoint's host.
+    public func quorumQueues() async -> [QueueID] {
+        if let known = links.quorumQueues.withLock({ $0 }) { return known }
+        let found = await scraper.quorumQueues()
+        if !found.isEmpty { links.quorumQueues.withLock { $0 = found } }
+        return found
+    }
+
+    /// `GET /api/nodes?disable_stats=true`.
+    public func bareNodes() async throws(EndpointError) -> [NodeInfo] {
+        try await ask("/api/nodes?disable_stats=true", "the list of nodes", over: links.slowStatus)
+    }
+
+    private func ask<Value: Decodable>(_ path: String, _ resource: String, over link: Transport)
+        async throws(EndpointError) -> Value
+    {
+        let request = Transport.Request(method: .GET, path: path, resource: resource, tagNeeded: "monitoring")
+        return try Transport.decode(try await link.perform(request), what: resource)
     }
 
     /// The answer has 5 kB for each quorum queue.
@@ -63,6 +92,10 @@ final class NodeLinks: Sendable {
     private static let maxNeighbours = 64
 
     let status: Transport
+    /// For the list of nodes, which waits longer for a silent one.
+    let slowStatus: Transport
+    let identity = Mutex<EndpointCapabilities?>(nil)
+    let quorumQueues = Mutex<[QueueID]?>(nil)
     private let own: Transport
     private let others = Mutex<[String: Transport]>([:])
     private let tls: TLSConfiguration
@@ -74,6 +107,8 @@ final class NodeLinks: Sendable {
     ) {
         status = Transport(
             url, credentials: credentials, limits: Self.statusLimits, tls: tls, proxy: proxy, obstacle: obstacle)
+        slowStatus = Transport(
+            url, credentials: credentials, limits: RemoteLimits(), tls: tls, proxy: proxy, obstacle: obstacle)
         own = Transport(url, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy, obstacle: obstacle)
         (self.tls, self.proxies) = (tls, proxies)
     }
@@ -110,6 +145,6 @@ final class NodeLinks: Sendable {
     }
 
     func close() {
-        for transport in [status, own] + others.withLock({ Array($0.values) }) { transport.shutdown() }
+        for transport in [status, slowStatus, own] + others.withLock({ Array($0.values) }) { transport.shutdown() }
     }
 }

@@ -1,4 +1,4 @@
-import ManagementModel
+public import ManagementModel
 import NIOHTTP1
 import Synchronization
 
@@ -52,22 +52,30 @@ extension RemoteEndpoint {
 
     /// Adds the alarms to the nodes that run, from the health check. If the broker has no such check, they stay unknown.
     func addAlarms(to nodes: inout [NodeInfo]) async throws(EndpointError) {
-        var request = Transport.Request(
-            method: .GET, path: "/api/health/checks/alarms", resource: "the alarms", tagNeeded: "monitoring")
-        request.answeringStatus = 503
-        let check: AlarmCheck
-        do throws(EndpointError) {
-            check = try Transport.decode(try await perform(request), what: request.resource)
-        } catch .notFound {
-            return
+        guard let alarms = try await alarms() else { return }
+        for place in nodes.indices where nodes[place].running != false { nodes[place].take(alarms) }
+    }
+
+    /// `GET /api/health/checks/alarms`.
+    public func alarmedNodes() async throws(EndpointError) -> [NodeInfo] {
+        let alarms = try await alarms() ?? []
+        return Set(alarms.map(\.node)).sorted().map { name in
+            var node = NodeInfo(name: name)
+            node.take(alarms)
+            return node
         }
-        // A check that fails and names no alarm says nothing about any node.
-        guard let alarms = check.status == "ok" ? [] : check.alarms else { return }
-        for place in nodes.indices where nodes[place].running != false {
-            let resources = alarms.filter { $0.node == nodes[place].name }.map(\.resource)
-            nodes[place].memAlarm = resources.contains("memory")
-            // "disk" in 3.10, "disk space" in 4.3.
-            nodes[place].diskFreeAlarm = resources.contains { $0.hasPrefix("disk") }
+    }
+
+    /// Nil if the broker has no such check, or if it fails and names no alarm.
+    private func alarms() async throws(EndpointError) -> [AlarmCheck.Alarm]? {
+        var request = Transport.Request(
+            method: .GET, path: "/api/health/checks/alarms", resource: "the alarms", tagNeeded: "management")
+        request.answeringStatus = 503
+        do throws(EndpointError) {
+            let check: AlarmCheck = try Transport.decode(try await perform(request), what: request.resource)
+            return check.status == "ok" ? [] : check.alarms
+        } catch .notFound {
+            return nil
         }
     }
 
@@ -101,4 +109,12 @@ private struct AlarmCheck: Decodable {
 
     let status: String
     let alarms: [Alarm]?
+}
+
+extension NodeInfo {
+    fileprivate mutating func take(_ alarms: [AlarmCheck.Alarm]) {
+        let resources = alarms.filter { $0.node == name }.map(\.resource)
+        // "disk" in 3.10, "disk space" in 4.3.
+        (memAlarm, diskFreeAlarm) = (resources.contains("memory"), resources.contains { $0.hasPrefix("disk") })
+    }
 }

@@ -26,6 +26,8 @@ public final class RemoteEndpoint: Inspecting, Administering {
     let links: NodeLinks
     let recent = Mutex(Recent())
     private let known = Mutex<EndpointCapabilities?>(nil)
+    /// Those of the nodes that ran at the last list.
+    private let releases = Mutex<Set<String>?>(nil)
     /// The last reply of each type, with the hash of its body. Types that are not asked for again are soon dropped.
     private let decoded = Mutex<[ObjectIdentifier: (hash: Int, value: any Sendable, at: ContinuousClock.Instant)]>([:])
     let clients = ClientDirectory()
@@ -66,8 +68,8 @@ public final class RemoteEndpoint: Inspecting, Administering {
         transport.shutdown()
     }
 
-    /// What it is and what it can do: asked once, and again after the connection was lost (the broker may have been
-    /// upgraded meanwhile).
+    /// What it is and what it can do: asked once, and again after the connection was lost or the
+    /// releases of the nodes have changed.
     public func capabilities() async throws(EndpointError) -> EndpointCapabilities {
         if let capabilities = known.withLock({ $0 }) { return capabilities }
         var capabilities = try await probe(EndpointCapabilities(remote: try await firstOverview()))
@@ -139,6 +141,10 @@ public final class RemoteEndpoint: Inspecting, Administering {
         var nodes: [NodeInfo] = try await get("/api/nodes", "the list of nodes", tag: "monitoring")
         if areStatisticsOff { try await addAlarms(to: &nodes) }
         recent.withLock { $0.downNodes = nodes.filter { $0.running == false }.map(\.name) }
+        let listed = Set(nodes.compactMap(\.version))
+        if !listed.isEmpty, releases.withLock({ exchange(&$0, with: listed) }).map({ $0 != listed }) == true {
+            known.withLock { $0 = nil }
+        }
         return nodes.sorted { $0.name < $1.name }
     }
 

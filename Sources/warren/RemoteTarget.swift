@@ -55,9 +55,9 @@ struct RemoteTarget {
             var plan = self
             (plan.urls, plan.login, plan.warns) = ([url], login, false)
             let endpoint = try RemoteTarget(plan).endpoints[0]
-            let answer = await Result { try await endpoint.capabilities() }
+            let answer = await Result { try await endpoint.knock() }
             await endpoint.shutdown()
-            _ = try answer.get()
+            try answer.get()
         }
     }
 
@@ -181,4 +181,23 @@ struct RemoteTarget {
         }
     }
 
+}
+
+extension RemoteEndpoint {
+    /// Returns as soon as a broker has accepted the login. While a node is silent, RabbitMQ gives no overview for a minute.
+    fileprivate func knock() async throws {
+        try await withThrowingTaskGroup(of: Bool.self) { group in
+            defer { group.cancelAll() }
+            group.addTask {
+                _ = try await self.capabilities()
+                return true
+            }
+            group.addTask {
+                try await Task.sleep(for: .milliseconds(500))
+                // If this fails, the other request says why.
+                return (try? await self.identity()) != nil
+            }
+            while try await group.next() == false {}
+        }
+    }
 }

@@ -8,6 +8,7 @@ struct FixtureEndpoint: Inspecting {
     /// The queues that can be read one by one.
     var readable: [QueueInfo] = []
     var queueList = Fixture.queues(step: 0)
+    var nodeList = Fixture.nodes
     var channelList = Fixture.channels
     var totals = Fixture.overview(step: 0)
 
@@ -15,7 +16,7 @@ struct FixtureEndpoint: Inspecting {
 
     func overview() -> Overview { totals }
 
-    func nodes() -> [NodeInfo] { Fixture.nodes }
+    func nodes() -> [NodeInfo] { nodeList }
 
     func queues(_ request: QueuePageRequest) -> Page<QueueInfo> { Page(whole: queueList) }
 

@@ -41,3 +41,15 @@ def test_a_vhost_that_the_user_may_not_see_is_not_called_healthy(check, rabbitmq
     request.addfinalizer(lambda: rabbitmq.api("DELETE", "users/check-only"))
     closed = check(rabbitmq.url(), "--vhost", "/", user="check-only", password="secret")
     assert closed.returncode == 77 and "not checked: vhost /" in closed.stdout, closed
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("release", ["4.3"], indirect=True)
+def test_a_user_with_only_the_tag_management_learns_of_an_alarm(check, new_rabbitmq, release):
+    broker = new_rabbitmq(release, "--nodes", "2").start()
+    broker.api("PUT", "users/app", {"password": "secret", "tags": "management"})
+    broker.api("PUT", "permissions/%2F/app", {"configure": ".*", "write": ".*", "read": ".*"})
+    assert check(broker.url(), user="app", password="secret").returncode == 77
+    broker.order("alarm 2")
+    alarmed = check(broker.url(), user="app", password="secret")
+    assert alarmed.returncode == 1 and "node rabbit2@localhost: memory alarm" in alarmed.stdout, alarmed

@@ -293,7 +293,7 @@ func stillSafe() {
     )
     let cut = FaultState(nodes: [], links: [.init(between: ["warren1", "warren2"], isCut: true)])
     #expect(
-        StillSafe(Fixture.recording(now: 9_000), faults: cut).shortSentence
+        StillSafe(Fixture.recording(now: 9_000), links: cut.links).shortSentence
             == "A link is cut: queues may stall. If a node fails, replicated queues may stop.")
     var several = StillSafe(Fixture.recording(now: 9_000))
     several.alone += [("invoices", "warren1"), ("audit", "warren3")]
@@ -329,8 +329,14 @@ func stopsOfWatched() {
         ("the link to b: slow", "has a slow link"), ("the link to b", "lost a link"), ("", "was cut off"),
     ])
 func linkWords(text: String, words: String) {
-    let loss = Loss(cause: .init(at: 10, kind: .cut, node: "a", text: text))
+    let loss = Loss(cause: .init(at: 10, kind: .cut, node: "a", isInjected: true, text: text))
     #expect(loss.verb(.running) == words)
+}
+
+@Test("a node that is cut off from one called uplink-2 has not merely lost a link")
+func linkInName() {
+    let loss = Loss(cause: .init(at: 10, kind: .cut, node: "a", text: "it answers us, but not rabbit@uplink-2"))
+    #expect(loss.verb(.cutOff) == "was cut off" && loss.cause.words.hasPrefix("cut off"))
 }
 
 @Test("the words of an event say what has happened to a link, and who leads the metadata")

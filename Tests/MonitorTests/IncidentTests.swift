@@ -26,10 +26,11 @@ func realIncidents() throws {
         let (incident, name) = (
             try JSONDecoder().decode(Incident.self, from: Data(contentsOf: file)), file.lastPathComponent
         )
-        var evidence = NodeEvidence()
+        var (evidence, links) = (NodeEvidence(), Set<[String]>())
         var said: [(at: Double, node: ClusterNode)] = []
         for signal in incident.signals {
             evidence.see(signal)
+            links.formUnion(evidence.cutLinks)
             said += evidence.nodes.values.filter { $0.state != .running }.map { (signal.to, $0) }
         }
         for fault in incident.faults {
@@ -38,10 +39,12 @@ func realIncidents() throws {
         }
         let blamed = said.first { at, node in
             !incident.faults.contains {
-                $0.node == node.name && $0.at <= at && [$0.state, .starting].contains(node.state)
+                $0.node == node.name && $0.at <= at
+                    && [$0.state, .starting, $0.state == .silent ? .cutOff : .silent].contains(node.state)
             }
         }
         #expect(blamed == nil, "\(name)")
+        #expect(links == (name == "4.3-link.json" ? [["rabbit1@localhost", "rabbit2@localhost"]] : []), "\(name)")
         #expect(evidence.nodes.count == 3 && evidence.nodes.values.allSatisfy { $0.state == .running }, "\(name)")
     }
 }
@@ -87,6 +90,100 @@ func loadBalancer() {
     }
     #expect(evidence.nodes["b"]?.state == .silent && evidence.hasHangingLists)
     #expect(evidence.nodes["b"]?.evidence.contains("cannot be known") == true)
+}
+
+@Test("when the console's own network returns, the nodes that have not answered again yet are not blamed")
+func ownNetworkReturns() {
+    let blackout: Answers = [5_000.0, 8_000, 11_000].flatMap { time in names.map { ($0, time, .heartbeat(.silent)) } }
+    let back: Answers = [
+        ("a", 14_000, .heartbeat(.answers)), ("b", 13_900, .heartbeat(.silent)), ("a", 14_200, .heartbeat(.answers)),
+    ]
+    #expect(evidence(blackout + back).nodes.values.allSatisfy { $0.state == .running })
+}
+
+@Test("behind a load balancer the small side of a partition is named, in any order the nodes answer", arguments: 1..<27)
+func balancedPartition(order: Int) {
+    var evidence = evidence([])
+    for name in names { evidence.forget(name) }
+    // Node a answers in the turns whose digit in base 3 is 0, but never three times in a row.
+    let turns = [order % 3, order / 3 % 3, order / 9, 1].map { $0 == 0 }
+    for step in 0..<60 {
+        let time = 5_000 + Double(step) * 1_000
+        let small: NodeSignal.Answer = .members(["a": .up, "b": .silent, "c": .silent])
+        evidence.see(
+            NodeSignal(
+                node: "", from: time, to: time + 500,
+                answer: turns[step % 4] ? small : .members(["a": .silent, "b": .up, "c": .up])))
+        #expect(evidence.nodes["b"]?.state == .running && evidence.nodes["c"]?.state == .running)
+        if step > 7 { #expect(evidence.nodes["a"]?.state == (turns.contains(true) ? .cutOff : .silent)) }
+    }
+    evidence.see(NodeSignal(node: "", from: 70_000, to: 70_001, answer: .members(["a": .up, "b": .up, "c": .up])))
+    #expect(evidence.nodes.values.allSatisfy { $0.state == .running } && !evidence.isDivided)
+}
+
+@Test("a node that is the only one to answer behind a load balancer is believed at its third answer")
+func lastSurvivor() {
+    var evidence = evidence([])
+    for name in names { evidence.forget(name) }
+    let believed = (5..<9).map { second in
+        evidence.see(
+            NodeSignal(
+                node: "", from: Double(second) * 1_000, to: Double(second) * 1_000,
+                answer: .members(["a": .up, "b": .gone, "c": .gone])))
+    }
+    #expect(
+        believed == [false, false, true, true] && names.map { evidence.nodes[$0]?.state } == [.running, .down, .down])
+}
+
+@Test("a node that lists only itself while its peers run is a cluster of its own, until its members run again")
+func strayNode() {
+    let all: NodeSignal.Answer = .list(["a": .up, "b": .up, "c": .up], drained: [])
+    let stray: Answers = [
+        ("", 5_000, .list(["c": .up], drained: [])), ("", 10_000, all),
+        ("", 11_000, .members(["a": .up, "b": .up, "c": .stopped])),
+    ]
+    let during = evidence(stray)
+    #expect(
+        during.nodes.count == 3 && during.nodes["c"]?.evidence.contains("a cluster of its own") == true
+            && !during.hasHangingLists)
+    #expect(evidence(stray + [("", 90_000, .members(["a": .up, "b": .up, "c": .up]))]).nodes["c"]?.state == .running)
+}
+
+@Test("a link is cut if its two ends keep missing each other while both answer")
+func cutLink() {
+    let rounds: Answers = [5_000.0, 8_000].flatMap { time -> Answers in
+        [
+            ("a", time, .members(["a": .up, "b": .silent, "c": .up])),
+            ("b", time, .members(["a": .silent, "b": .up, "c": .up])),
+        ]
+            + names.map { ($0, time + 2_000, .heartbeat(.answers)) }
+    }
+    #expect(evidence(Array(rounds.prefix(5))).cutLinks.isEmpty && evidence(rounds).cutLinks == [["a", "b"]])
+    #expect(evidence(rounds).nodes.values.allSatisfy { $0.state == .running })
+}
+
+@Test(
+    "a console whose first overview hangs names the silent node, without a time, and starts anew when the lists answer")
+func lateStart() throws {
+    var core = MonitorCore(
+        addresses: ["a"], interval: .seconds(1), visible: [.overview, .nodes], queues: QueuePageRequest())
+    core.mayAskNodes = true
+    func questions(_ actions: [Poller.Action]) -> [NodeWatch.Question] {
+        actions.compactMap { if case .ask(let question) = $0 { question } else { nil } }
+    }
+    #expect(questions(core.apply(.started, at: .zero)).isEmpty)
+    let asked = questions(core.apply(.woken, at: .milliseconds(500)))
+    try #require(asked.map(\.kind) == [.firstMembers, .firstNodes])
+    let broker = EndpointCapabilities(product: .rabbitMQ, version: "4.3.6")
+    let next = core.apply(
+        .heard(asked[0], .firstLook(broker, .members(["a": .up, "b": .silent, "c": .up]))), at: .milliseconds(2_600))
+    #expect(
+        core.state.cluster["b"]?.state == .silent && core.state.cluster["b"]?.since == nil && core.state.status == .live
+    )
+    #expect(next.fetches.map(\.resource) == [.nodes])
+    let again = try #require(questions(next).first)
+    let back = core.apply(.heard(again, .firstLook(broker, .members(["a": .up, "b": .up, "c": .up]))), at: .seconds(4))
+    #expect(core.state.cluster["b"]?.state == .running && back.fetches.map(\.resource) == [.capabilities])
 }
 
 @Test("in calm each node gets a heartbeat a second, and the cluster one question with a login")

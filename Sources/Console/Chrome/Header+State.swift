@@ -63,7 +63,11 @@ extension Header {
         } else if let rest = state.gate.lock.openFor(at: state.now) {
             pieces.append(Piece(text: "unlocked \(Figures.age(rest))", role: .warning))
         }
-        if let broker, ownName == nil, !brevity.contains(.product) {
+        if monitor.releases.count > 1 {
+            let text =
+                brevity.contains(.product) ? "mixed releases" : "RabbitMQ " + monitor.releases.joined(separator: " + ")
+            pieces.append(Piece(text: text, role: .warning))
+        } else if let broker, ownName == nil, !brevity.contains(.product) {
             pieces.append(Piece(text: broker.title, role: .dim))
         }
         if let user = broker?.user, !brevity.contains(.user) { pieces.append(Piece(text: user.name, role: .dim)) }

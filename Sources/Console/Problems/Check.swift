@@ -54,7 +54,11 @@ public struct Check {
             {
                 throw EndpointError.notFound("vhost '\(vhost)'")
             }
-            if isOver, !monitor.problems.notChecked.contains(where: \.isInProgress) { break }
+            // While the broker waits for a node, nothing more will come.
+            if isOver, monitor.evidence.hasHangingLists || !monitor.problems.notChecked.contains(where: \.isInProgress)
+            {
+                break
+            }
         }
         guard monitor.capabilities != nil else { throw EndpointError.timedOut(monitor.endpoint, after: client.now) }
         monitor.time = client.now

@@ -49,7 +49,7 @@ struct StateHistory: Sendable {
     /// the lists are old or a probe runs.
     mutating func record(_ state: MonitorState) {
         if shownTime != nil { present = state }
-        guard state.overview.sampledAt != nil else { return }
+        guard state.overview.sampledAt != nil || state.cluster.isAsked else { return }
         let last = open ?? moments.last?.state
         let isChange =
             last.map { $0.clusterNodes != state.clusterNodes || $0.status != state.status } == true

@@ -30,6 +30,7 @@ struct Observations: Sendable {
     private(set) var startedAt: Seconds?
 
     private(set) var nodes: [NodeReport] = []
+    private(set) var alarmed: [NodeReport] = []
     private(set) var overview: Overview?
     private(set) var connectionsCreated = Timeline<Int>()
     private(set) var vhosts: [ExactName: Tracked<VhostInfo>] = [:]
@@ -66,7 +67,8 @@ struct Observations: Sendable {
         case .broker(let traits): broker = traits
         case .contact(let failure): contactFailure = failure
         case .failed(let source, let reason): failures[source] = reason
-        case .nodes(let list): nodes = list
+        case .nodes(let list): (nodes, alarmed) = (list, [])
+        case .alarms(let list): alarmed = list
         case .overview(let overview):
             self.overview = overview
             if let created = overview.connectionsCreated {

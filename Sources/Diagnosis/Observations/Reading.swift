@@ -6,6 +6,8 @@ public enum Reading: Sendable, Codable {
     /// Whether the broker answers; the text says why it does not.
     case contact(failure: String?)
     case nodes([NodeReport])
+    /// The nodes that have an alarm, for a user who may not list the nodes.
+    case alarms([NodeReport])
     case overview(Overview)
     case vhosts([VhostInfo])
     /// All queues with their statistics.
@@ -56,7 +58,9 @@ public enum Reading: Sendable, Codable {
         case .federationLinks: .federationLinks
         case .streamReaders: .streamReaders
         case .streamPublishers: .streamPublishers
-        case .broker, .contact, .failed, .queue, .channelPast, .vhostPast, .userConnections, .links, .unanswered: nil
+        case .broker, .contact, .alarms, .failed, .queue, .channelPast, .vhostPast, .userConnections, .links,
+            .unanswered:
+            nil
         }
     }
 }

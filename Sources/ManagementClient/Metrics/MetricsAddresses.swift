@@ -48,6 +48,12 @@ extension MetricsAddresses {
         var urls: [EndpointURL]
     }
 
+    /// The addresses to try while there is no overview.
+    func guesses(from management: EndpointURL) -> [EndpointURL] {
+        guard named.isEmpty, !isOff else { return named }
+        return [try? EndpointURL("http://\(management.host):\(Self.defaultPort)")].compactMap { $0 }
+    }
+
     /// The nodes to ask, for a broker that has sent this overview from this address.
     func targets(_ overview: Overview, from management: EndpointURL) -> [Target] {
         guard named.isEmpty else { return named.map { Target(node: nil, urls: [$0]) } }

@@ -27,8 +27,8 @@ struct MetricsReader {
     /// The Raft term of each quorum queue that has a member on the node.
     private(set) var terms: [QueueID: Int] = [:]
 
-    /// Queues of other vhosts are skipped: Prometheus has no login, and reports all.
-    private let vhosts: Set<ExactName>
+    /// Queues of other vhosts are skipped: Prometheus has no login, and reports all. Nil skips none.
+    private let vhosts: Set<ExactName>?
     private let hasEscapes: Bool
     private var entries: [QueueCounts.Entry] = []
     private var places: [QueueID: Int] = [:]
@@ -41,7 +41,7 @@ struct MetricsReader {
     private var hasQueues = false
 
     /// `hasEscapes` is false for RabbitMQ 3.10, which writes names as they are, as LavinMQ 2.9 does.
-    init(_ family: Family = .counts, vhosts: Set<ExactName>, hasEscapes: Bool = true) {
+    init(_ family: Family = .counts, vhosts: Set<ExactName>?, hasEscapes: Bool = true) {
         self.family = family
         self.vhosts = vhosts
         self.hasEscapes = hasEscapes
@@ -99,7 +99,8 @@ struct MetricsReader {
             record(metric, line.count > Self.maxLineLength ? nil : Labels(queueFirst: labels))
         } else if let labels = line.after("rabbitmq_detailed_raft_term{").flatMap({ Labels($0) }) {
             // The line of the metadata store names no queue.
-            guard let vhost = labels.vhost?.text, let queue = labels.queue?.text, vhosts.contains(vhost.exact),
+            guard let vhost = labels.vhost?.text, let queue = labels.queue?.text,
+                vhosts?.contains(vhost.exact) != false,
                 terms.count < QueueCounts.maxSize
             else { return }
             terms[QueueID(vhost: vhost, name: queue)] = labels.count
@@ -149,7 +150,7 @@ struct MetricsReader {
     private mutating func place(_ vhost: Value, _ queue: Value) -> Int? {
         if !vhost.equals(lastVhost.name) {
             let name = vhost.text
-            lastVhost = (name, vhosts.contains(name.exact))
+            lastVhost = (name, vhosts?.contains(name.exact) != false)
         }
         guard lastVhost.isAllowed else { return nil }
         if expected >= entries.count || !queue.equals(entries[expected].id.name)

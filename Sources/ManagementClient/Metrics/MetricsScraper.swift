@@ -101,6 +101,22 @@ final class MetricsScraper: Sendable {
             .filter { $0.node.map(nodes.contains) == true }
     }
 
+    /// The quorum queues of the first node that names any, in all vhosts. It needs no overview.
+    func quorumQueues() async -> [QueueID] {
+        await withTaskGroup(of: [QueueID].self) { group in
+            defer { group.cancelAll() }
+            for case .success(let transport) in addresses.guesses(from: management).map(transport(to:)) {
+                group.addTask {
+                    defer { transport.shutdown() }
+                    // A port that gives no metrics only means that the list of nodes must tell, which takes longer.
+                    let metrics = try? await Self.read(transport, with: MetricsReader(.raft, vhosts: nil), only: nil)
+                    return metrics?.terms.keys.sorted() ?? []
+                }
+            }
+            return await group.first { !$0.isEmpty } ?? []
+        }
+    }
+
     /// Asks all at once. The results have the order of the targets.
     private func ask(
         _ targets: [MetricsAddresses.Target], _ family: MetricsReader.Family, _ overview: Overview,

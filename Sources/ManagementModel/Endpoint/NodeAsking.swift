@@ -11,6 +11,16 @@ public protocol NodeAsking: Sendable {
     /// - Throws: ``EndpointError/notFound(_:)`` also if the broker has no such request (RabbitMQ before 3.13).
     func members(of queue: QueueID) async throws(EndpointError) -> [ReplicaStatus]
 
+    /// What the broker is and who the user is, without its overview. Its statistics and its size are not known.
+    /// - Throws: ``EndpointError/notFound(_:)`` if the broker has no `/api/version`, as RabbitMQ 3 and other products.
+    func identity() async throws(EndpointError) -> EndpointCapabilities
+
+    /// Some quorum queues by the Prometheus port, for a console that has no list of queues; empty if none is found.
+    func quorumQueues() async -> [QueueID]
+
+    /// The nodes with only their names and whether they run. RabbitMQ 4.3 answers after 10 s if one is silent.
+    func bareNodes() async throws(EndpointError) -> [NodeInfo]
+
     /// The Raft terms of the quorum queues on a node, from its Prometheus port. Nil if that gives none.
     func terms(on node: String) async -> [QueueID: Int]?
 

@@ -15,6 +15,9 @@ public protocol Surveying: Sendable {
     /// this has those that were opened in the last seconds.
     func connections(ofUser name: String) async throws(EndpointError) -> [ConnectionInfo]
 
+    /// The nodes that have an alarm, each with only that. The tag `management` is enough, which may not list the nodes.
+    func alarmedNodes() async throws(EndpointError) -> [NodeInfo]
+
     /// The limits of all users.
     func userLimits() async throws(EndpointError) -> [LimitInfo]
 

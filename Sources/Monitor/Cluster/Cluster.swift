@@ -86,6 +86,17 @@ extension MonitorState {
         Cluster(listed: nodes.value ?? [], faults: injectsFaults ? faults.value : nil, evidence: evidence)
     }
 
+    /// The links that are cut, on purpose or by the reports of the nodes. RabbitMQ 3 lists a partition until a restart
+    /// has healed it.
+    public var cutLinks: [FaultState.Link] {
+        if injectsFaults { return faults.value?.links.filter(\.isCut) ?? [] }
+        let listed = (nodes.value ?? []).flatMap { node in node.partitions.map { [node.name, $0] } }
+        return (evidence.cutLinks + listed).map { FaultState.Link(between: $0, isCut: true) }
+    }
+
+    /// The releases that the nodes run, sorted as texts; more than one during an upgrade.
+    public var releases: [String] { Set((nodes.value ?? []).compactMap(\.version)).sorted() }
+
     /// All nodes by name.
     public var clusterNodes: [ClusterNode] { cluster.nodes }
 }

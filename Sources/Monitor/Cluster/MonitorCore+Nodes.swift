@@ -8,6 +8,8 @@ extension MonitorCore {
     /// A node that a report misses is judged within this time.
     private static let judgingTime = 5_000.0
     private static let maxSignals = 128
+    /// If the first overview takes longer, a node may be silent.
+    private static let firstLookDelay = Duration.milliseconds(500)
 
     /// Warren's own nodes share a process, and record their timeline themselves.
     var asksNodes: Bool {
@@ -16,7 +18,7 @@ extension MonitorCore {
 
     /// The watched quorum queues whose members the nodes can be asked for.
     var witnesses: [QueueID] {
-        guard asksNodes, poller.lastCapabilities?.changesReplicas == true else { return [] }
+        guard asksNodes, poller.lastCapabilities?.changesReplicas == true, !areMembersUnknown else { return [] }
         return poller.watched.filter { id in
             leadershipLog[id].map { $0.type == "quorum" && $0.members.count > 1 } == true
         }
@@ -27,20 +29,49 @@ extension MonitorCore {
 
     /// After each event: tells the poller what the cluster can bear, and asks the nodes.
     mutating func followNodes(at now: Duration) -> [Poller.Action] {
-        guard asksNodes else { return [] }
+        let first = lookFirst(at: now)
+        guard asksNodes else { return first }
         let (evidence, queues, endpoint) = (state.evidence, witnesses, poller.endpoint)
         if evidence.hasHangingLists { recountUntil = now + Self.recountTime }
         var actions = poller.take(
             Poller.Care(
                 holdsLists: evidence.hasHangingLists, recounts: now < recountUntil, hasLeaders: !queues.isEmpty),
             endpoint: nodeWatch.betterEndpoint(than: endpoint, evidence), at: now)
-        guard !poller.isPaused, !poller.isResting else { return actions }
+        guard !poller.isPaused, !poller.isResting, first.isEmpty else { return actions + first }
         let situation = NodeWatch.Situation(
             evidence: evidence, queues: queues, leaderless: queues.filter { leadershipLog[$0]?.leader == nil },
             endpoint: poller.endpoint)
         let (questions, wake) = nodeWatch.plan(situation, at: now)
         actions += questions.map(Poller.Action.ask)
         return actions + [.wakeNodes(at: wake)]
+    }
+
+    /// While a node is silent, the first overview does not come. Then other requests must tell which node that is.
+    private mutating func lookFirst(at now: Duration) -> [Poller.Action] {
+        guard mayAskNodes, state.overview.value == nil, !poller.isResting else { return [] }
+        guard poller.isAssuming || poller.capabilities == nil && poller[.capabilities].inFlight != nil else {
+            return []
+        }
+        if !poller.isAssuming, let due = poller[.capabilities].startedAt.map({ $0 + Self.firstLookDelay }), now < due {
+            return [.wakeNodes(at: due)]
+        }
+        let (questions, wake) = nodeWatch.planFirstLook(at: now)
+        return questions.map(Poller.Action.ask) + [.wakeNodes(at: wake)]
+    }
+
+    private mutating func hear(
+        first report: NodeSignal.Answer, of broker: EndpointCapabilities, _ poll: LeadershipLog.Poll, at now: Duration
+    ) {
+        guard state.overview.value == nil, report.hasMiss || poller.isAssuming else { return }
+        // A node that has ended is known at once, so a list that has waited has waited for a silent one.
+        let isList = if case .list = report { true } else { false }
+        let hasWaited = poll.to - poll.from > 3_000
+        let reaches = report.reaches.mapValues { isList && hasWaited && $0 == .gone ? .silent : $0 }
+        guard reaches.values.contains(.silent) || poller.isAssuming else { return }
+        see(.members(reaches), from: "", poll, at: now)
+        guard state.evidence.hasHangingLists, !poller.isAssuming else { return }
+        poller.assume(broker)
+        state.nodes.value = state.evidence.nodes.keys.sorted().map(NodeInfo.init(name:))
     }
 
     mutating func hear(_ question: NodeWatch.Question, _ answer: NodeWatch.Answer, at now: Duration) {
@@ -54,16 +85,19 @@ extension MonitorCore {
             let own = members.first { $0.node == nodeWatch.node(at: question.endpoint) }
             if let own, NodeSignal.Reach(own).isMiss { see(nil, at: question.endpoint) }
             let observer = nodeWatch.node(at: question.endpoint) ?? ""
-            see(NodeSignal.Answer(members), from: observer, poll, at: now)
+            let isBelieved = see(NodeSignal.Answer(members), from: observer, poll, at: now)
             membersReadAt = now
-            guard let id = question.queue, isSettled(members, by: observer, at: poll.to) else { return }
+            guard let id = question.queue, isBelieved, isSettled(members, by: observer, at: poll.to) else { return }
             record(at: now) { $0.see(members, of: id, poll) }
+        case .firstLook(let broker, let report): hear(first: report, of: broker, poll, at: now)
         case .terms(let terms): leadershipLog.see(terms: terms, poll)
         case .depths(let entries): keep(depths: entries, at: now)
         case .failed(.notFound?):
             guard let id = question.queue else { return }
             let watched = leadershipLog.leaderships.map(\.id)
             record(at: now) { $0.see([], asked: [id], among: watched, poll) }
+        // RabbitMQ 3.13.7 and 4.2.5 answer so while the node of a member is away.
+        case .failed(.server(500, _)?) where question.kind == .members: areMembersUnknown = true
         case .failed: break
         }
     }
@@ -73,15 +107,20 @@ extension MonitorCore {
         if let mistaken = nodeWatch.see(node, at: endpoint) { state.evidence.forget(mistaken) }
     }
 
-    mutating func see(_ answer: NodeSignal.Answer, from node: String, _ poll: LeadershipLog.Poll, at now: Duration) {
+    /// Returns false for an answer that the other nodes contradict.
+    @discardableResult
+    mutating func see(_ answer: NodeSignal.Answer, from node: String, _ poll: LeadershipLog.Poll, at now: Duration)
+        -> Bool
+    {
         let signal = NodeSignal(node: node, from: poll.from.rounded(), to: poll.to.rounded(), answer: answer)
         let before = state.evidence.nodes
         state.signals = state.signals.suffix(Self.maxSignals - 1) + [signal]
-        state.evidence.see(signal)
-        guard state.evidence.nodes != before || state.evidence.hasHangingLists else { return }
+        let isBelieved = state.evidence.see(signal)
+        guard state.evidence.nodes != before || state.evidence.hasHangingLists else { return isBelieved }
         watchAffectedQueues()
         let nodes = state.clusterNodes
         record(at: now) { $0.see(judged: nodes, poll) }
+        return isBelieved
     }
 
     /// Whether a report tells who leads. That of a node on the small side does not. One that misses a node waits until

@@ -31,6 +31,19 @@ public struct NodeEvidence: Hashable, Sendable, Codable {
         var isMiss: Bool { reach.isMiss }
     }
 
+    /// The answers of a node that takes itself for the only one that runs.
+    struct Dissent: Hashable, Sendable, Codable {
+        let node: String
+        /// Whether it knows of no other node at all, as after a start with an empty data directory.
+        let isStray: Bool
+        /// When the first and the last of them were asked for.
+        let since: Double
+        var askedAt: Double
+        /// How many have come since the last answer of the other nodes, and when that was asked for.
+        var count = 1
+        var contradictedAt: Double?
+    }
+
     /// A report from the status of a queue counts for this time. Then a list of nodes may replace it.
     private static let viewLifetime = 15_000.0
     /// Failed heartbeats that no other node confirms count once they span this time.
@@ -45,6 +58,7 @@ public struct NodeEvidence: Hashable, Sendable, Codable {
     private(set) var pulses: [String: Pulse] = [:]
     /// By the node that reports, and the node that the report is about.
     private(set) var views: [String: [String: View]] = [:]
+    private var dissent: Dissent?
     private var drained: [String] = []
     private var listedAt = 0.0
     /// When an answer last differed from the one before.
@@ -53,11 +67,25 @@ public struct NodeEvidence: Hashable, Sendable, Codable {
     /// No evidence.
     public init() {}
 
-    /// Takes an answer, and judges every node anew.
-    public mutating func see(_ signal: NodeSignal) {
+    /// Takes an answer, and judges every node anew. Returns false if the answer is set aside: see ``doubts(_:)``.
+    @discardableResult public mutating func see(_ signal: NodeSignal) -> Bool {
+        let isDoubted = doubts(signal)
+        followDissent(signal, isDoubted: isDoubted)
+        if !isDoubted { believe(signal) }
+        judge(at: signal.to)
+        return !isDoubted
+    }
+
+    private mutating func believe(_ signal: NodeSignal) {
         switch signal.answer {
         case .heartbeat(let answer): see(answer, signal)
-        case .members(let members): see(members, signal, isList: false)
+        case .members(let members):
+            // What is so at the first look has no time.
+            for (name, reach) in members where nodes[name] == nil && listedAt == 0 {
+                nodes[name] = ClusterNode(
+                    name: name, state: reach == .silent ? .silent : reach == .gone ? .down : .running)
+            }
+            see(members, signal, isList: false)
         case .list(let listed, let drained):
             guard signal.from >= listedAt else { return }
             (self.drained, listedAt) = (drained, signal.from)
@@ -69,8 +97,81 @@ public struct NodeEvidence: Hashable, Sendable, Codable {
             let hasHung = signal.to - signal.from > 3 * Self.patience
             see(listed.filter { !hasHung || $0.value.isMiss }, signal, isList: true)
         }
-        judge(at: signal.to)
     }
+
+    // MARK: Answers that contradict each other
+
+    /// The node that an answer leaves alone in a cluster of three or more, or in its own list. No node misses itself, so that
+    /// one has answered. Nil also if the miss says nothing new, because it is known who has answered.
+    private func loneNode(of signal: NodeSignal) -> (name: String, isStray: Bool)? {
+        let reaches = signal.answer.reaches
+        let found = reaches.filter { !$0.value.isMiss }.map(\.key)
+        guard found.count == 1 else { return nil }
+        // A node can be forgotten only after it has stopped.
+        if case .list = signal.answer, reaches.count == 1, nodes[found[0]] != nil {
+            return nodes.values.contains { $0.name != found[0] && $0.state == .running } ? (found[0], true) : nil
+        }
+        return signal.node.isEmpty && reaches.count > 2 ? (found[0], false) : nil
+    }
+
+    /// Whether an answer may come from the small side of a partition, or from a node that has left its cluster. Behind a load
+    /// balancer such answers alternate with those of the others. They are believed once no other has come for a while.
+    func doubts(_ signal: NodeSignal) -> Bool {
+        guard let lone = loneNode(of: signal) else { return false }
+        guard let dissent, dissent.node == lone.name else { return !isAlone(lone.name) }
+        if lone.isStray, pulses.contains(where: { $0.key != lone.name && $0.value.answer == .answers }) { return true }
+        guard let since = dissent.contradictedAt ?? (lone.isStray ? dissent.since : nil) else {
+            return dissent.count < 2
+        }
+        return dissent.count < 6 || signal.from - since < 2 * Self.viewLifetime
+    }
+
+    private func isAlone(_ name: String) -> Bool {
+        !nodes.isEmpty && nodes.values.allSatisfy { $0.name == name || $0.state != .running }
+    }
+
+    private mutating func followDissent(_ signal: NodeSignal, isDoubted: Bool) {
+        if let lone = loneNode(of: signal) {
+            if dissent?.node == lone.name {
+                dissent?.count += 1
+                dissent?.askedAt = signal.from
+            } else {
+                dissent = Dissent(node: lone.name, isStray: lone.isStray, since: signal.from, askedAt: signal.from)
+            }
+            // The reports of the other nodes replace it until it is believed.
+            if !isDoubted, lone.isStray || dissent?.contradictedAt != nil { dissent = nil }
+        } else if let old = dissent, let reach = signal.answer.reaches[old.node], signal.from > old.since {
+            // The other nodes list a stray one as running. Only its members tell that it is back.
+            let isList = if case .list = signal.answer { true } else { false }
+            let isBack =
+                reach == .up && signal.from > old.askedAt + (old.isStray && isList ? 20 * Self.viewLifetime : 0)
+            // It no longer answers, as when it was stopped in order to repair it.
+            let isGone = reach.isMiss && (old.isStray || signal.from - old.askedAt > 4 * Self.viewLifetime)
+            if isBack || isGone {
+                dissent = nil
+            } else if reach.isMiss || old.isStray {
+                dissent?.count = 0
+                dissent?.contradictedAt = signal.from
+            }
+        }
+    }
+
+    /// Whether nodes that contradict each other answer at one address, so that no list can be trusted.
+    public var isDivided: Bool { dissent?.contradictedAt != nil && pulses[dissent?.node ?? ""] == nil }
+
+    /// The state of a node that the others contradict; nil for any other.
+    private func dissenter(_ name: String) -> ClusterNode? {
+        guard let dissent, dissent.node == name, dissent.isStray || dissent.contradictedAt != nil else { return nil }
+        let report = reports(about: name).first { $0.isMiss }
+        return ClusterNode(
+            name: name, state: .cutOff, since: min(dissent.since, report?.since ?? .infinity),
+            notBefore: report?.before,
+            evidence: dissent.isStray
+                ? "answers as a cluster of its own, as after a start with an empty data directory"
+                : "answers us, but not the other nodes")
+    }
+
+    // MARK: Reports
 
     /// Drops the answers of a node, because they may have come from another one.
     mutating func forget(_ node: String) { (pulses[node], views[node]) = (nil, nil) }
@@ -85,6 +186,12 @@ public struct NodeEvidence: Hashable, Sendable, Codable {
             (pulse.since, pulse.before) = (old.since, old.before)
         } else if old != nil || answer != .answers {
             changedAt = signal.to
+        }
+        // If no node has answered, it was the console's own network, and what has failed meanwhile says nothing.
+        if answer == .answers, pulses.count > 1,
+            pulses.values.allSatisfy({ $0.answer == .silent || $0.answer == .refused })
+        {
+            for name in pulses.keys where nodes[name]?.state == .running { pulses[name]?.since = signal.to }
         }
         pulses[signal.node] = pulse
         if answer == .refused || answer == .silent { views[signal.node] = nil }
@@ -122,7 +229,7 @@ public struct NodeEvidence: Hashable, Sendable, Codable {
     /// Whether a node is silent or cut off, and the others have not given up on it yet. That takes them a minute.
     public var hasHangingLists: Bool {
         nodes.values.contains { node in
-            [.silent, .cutOff].contains(node.state)
+            [.silent, .cutOff].contains(node.state) && !(dissent?.isStray == true && dissent?.node == node.name)
                 && (reports(about: node.name).allSatisfy { $0.reach != .gone }
                     || reports(about: node.name).contains { $0.reach == .silent })
         }
@@ -132,7 +239,7 @@ public struct NodeEvidence: Hashable, Sendable, Codable {
 
     private mutating func judge(at now: Double) {
         var judged = nodes.mapValues { node in
-            pulses[node.name].map { state(of: node, $0) } ?? stateByReports(of: node)
+            dissenter(node.name) ?? pulses[node.name].map { state(of: node, $0) } ?? stateByReports(of: node)
         }
         let running = judged.filter { $0.value.state == .running }.keys
         for name in running { judged[name] = cutOff(name, among: Array(running)) ?? judged[name] }
@@ -228,6 +335,19 @@ public struct NodeEvidence: Hashable, Sendable, Codable {
         }
         if let ((observer, seen), _) = direct.max(by: { $0.1 < $1.1 }) { return miss(of: seen, by: observer) == nil }
         return !views.keys.contains { (miss(of: one, by: $0) == nil) != (miss(of: other, by: $0) == nil) }
+    }
+
+    /// The pairs of nodes that both run, and of which each has missed the other several times in a row.
+    var cutLinks: [[String]] {
+        let running = nodes.values.filter { $0.state == .running }.map(\.name).sorted()
+        // While a partition heals, some of the last reports are from before that.
+        let settledAt = nodes.values.compactMap(\.since).max() ?? 0
+        func misses(_ one: String, _ other: String) -> Bool {
+            miss(of: other, by: one).map { $0.count > 1 && $0.askedAt > settledAt } == true
+        }
+        return running.flatMap { one in
+            running.filter { $0 > one && misses(one, $0) && misses($0, one) }.map { [one, $0] }
+        }
     }
 
     /// The state of a node that answers the console and reaches no majority; nil if it does.

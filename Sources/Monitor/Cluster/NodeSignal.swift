@@ -59,3 +59,15 @@ extension NodeSignal.Reach {
 
     var isMiss: Bool { self == .silent || self == .gone }
 }
+
+extension NodeSignal.Answer {
+    /// How the answering node finds each node; empty for a heartbeat.
+    var reaches: [String: NodeSignal.Reach] {
+        switch self {
+        case .heartbeat: [:]
+        case .members(let reaches), .list(let reaches, _): reaches
+        }
+    }
+
+    var hasMiss: Bool { reaches.values.contains(where: \.isMiss) }
+}

@@ -17,6 +17,9 @@ struct NodeWatch: Sendable {
             case members
             case terms(node: String)
             case depths
+            /// The two questions of a console that has had no overview yet: for the members of any quorum queue, and for
+            /// the nodes without their statistics.
+            case firstMembers, firstNodes
         }
 
         let kind: Kind
@@ -33,6 +36,7 @@ struct NodeWatch: Sendable {
         case members([ReplicaStatus])
         case terms([QueueID: Int])
         case depths([QueueCounts.Entry])
+        case firstLook(EndpointCapabilities, NodeSignal.Answer)
         /// The endpoint gave no answer, or with nil has none of this kind.
         case failed(EndpointError?)
     }
@@ -129,6 +133,10 @@ struct NodeWatch: Sendable {
             if !reached.contains(neighbour) { slot.notBefore = now + Self.longPause }
         // With many quorum queues the metrics cost the broker much.
         case (_, .terms), (_, .depths): slot.notBefore = askedAt + (now - askedAt) * 5
+        // The broker is only slow, or has no such request.
+        case (_, .firstLook(_, let report)) where !report.hasMiss: slot.notBefore = now + .seconds(5)
+        case (.firstMembers, .failed(nil)), (.firstMembers, .failed(.notFound?)), (.firstNodes, .failed(.notFound?)):
+            slot.notBefore = now + Self.alertTime
         case (.terms, .failed): slot.notBefore = now + Self.alertTime
         case (_, .failed(.unauthorized?)), (_, .failed(.forbidden?)), (_, .failed(.throttled?)):
             slot.notBefore = now + Self.longPause
@@ -211,6 +219,23 @@ struct NodeWatch: Sendable {
         return (questions, wake)
     }
 
+    /// The questions that are due while the first overview is awaited. Behind a load balancer one may have gone to the silent
+    /// node itself, so a second one follows.
+    mutating func planFirstLook(at now: Duration) -> (questions: [Question], wake: Duration) {
+        let questions = sites.indices.flatMap { index in
+            [Question.Kind.firstMembers, .firstNodes].compactMap { kind -> Question? in
+                let lanes = (0...1).map { Question(kind: kind, endpoint: index, extra: $0) }
+                let known = lanes.compactMap { slots[Lane($0)] }
+                guard known.allSatisfy({ max($0.notBefore, ($0.askedAt ?? .zero) + Self.interval) <= now }) else {
+                    return nil
+                }
+                return lanes.first { slots[Lane($0)]?.isOpen != true }
+            }
+        }
+        for question in questions { slots[Lane(question)] = Slot(askedAt: now, isOpen: true) }
+        return (questions, now + Self.shortInterval)
+    }
+
     /// One heartbeat for each node that has an address.
     private var heartbeats: [Question] {
         var known: Set<String> = []
@@ -245,6 +270,22 @@ extension NodeWatch.Question {
             case .members:
                 guard let queue else { return .failed(nil) }
                 return .members(try await endpoint.members(of: queue))
+            case .firstMembers:
+                let identity = try await endpoint.identity()
+                // Prometheus also names the queues of vhosts that are closed to the user, so one of each is tried.
+                var vhosts: Set<ExactName> = []
+                for queue in await endpoint.quorumQueues().filter({ vhosts.insert($0.vhost.exact).inserted }).prefix(5)
+                {
+                    do throws(EndpointError) {
+                        let members = try await endpoint.members(of: queue)
+                        if members.count > 1 { return .firstLook(identity, NodeSignal.Answer(members)) }
+                    } catch let error where !error.isUnanswered {
+                        continue
+                    }
+                }
+                return .failed(nil)
+            case .firstNodes:
+                return .firstLook(try await endpoint.identity(), NodeSignal.Answer(try await endpoint.bareNodes()))
             case .terms(let node): return await endpoint.terms(on: node).map { .terms($0) } ?? .failed(nil)
             case .depths: return await endpoint.depths(on: nodes).map { .depths($0) } ?? .failed(nil)
             }

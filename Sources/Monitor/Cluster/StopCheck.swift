@@ -8,12 +8,30 @@ public struct StopCheck: Hashable, Sendable {
 
     /// What stopping the node would do. A member that has not caught up counts as missing.
     public let impact: FaultImpact
+    /// Why ``impact`` may be worse than it seems; nil if the evidence is fresh and agrees.
+    public let doubt: String?
 
     /// Checks the loaded queues. The logs of the members are known only for the watched ones.
     public init(of node: String, _ state: MonitorState) {
         impact = FaultImpact(
             of: .node(node, .crash), queues: Self.queues(state), nodes: state.clusterNodes,
-            links: state.faults.value?.links ?? [])
+            links: state.cutLinks)
+        doubt = Self.doubt(state)
+    }
+
+    private static func doubt(_ state: MonitorState) -> String? {
+        if !state.cutLinks.isEmpty || state.clusterNodes.contains(where: { [.cutOff, .minority].contains($0.state) }) {
+            return "the nodes do not all reach each other"
+        }
+        if state.evidence.hasHangingLists { return "the broker answers no list while it waits for a node" }
+        let samples = [state.queues.outline, state.nodes.outline]
+        if state.status != .live || state.isPaused || samples.contains(where: { $0.isStale || $0.error != nil }) {
+            return "the figures are not fresh"
+        }
+        let unknown = queues(state).first {
+            ["quorum", "stream"].contains($0.type) ? $0.online == nil : $0.type == nil || $0.node == nil
+        }
+        return unknown.map { "the broker does not say where \($0.name) is stored" }
     }
 
     /// The replicated queues whose member on a node does not run or has not caught up.
@@ -23,9 +41,14 @@ public struct StopCheck: Hashable, Sendable {
 
     private static func queues(_ state: MonitorState) -> [QueueInfo] {
         let watched = Dictionary((state.leadership.value ?? []).map { ($0.id, $0) }) { $1 }
+        // The list has every node that runs as online. If its members of the watched queues do not run, the others may not.
+        let hollow = Set(watched.values.flatMap(\.replicas).filter { NodeSignal.Reach($0) == .stopped }.map(\.node))
         return (state.queues.value?.items ?? []).map { listed in
-            guard let seen = watched[listed.id], !seen.replicas.isEmpty else { return listed }
             var queue = listed
+            guard let seen = watched[listed.id], !seen.replicas.isEmpty else {
+                queue.online?.removeAll(where: hollow.contains)
+                return queue
+            }
             (queue.leader, queue.members, queue.online) = (seen.leader, seen.members, seen.caughtUp)
             return queue
         }

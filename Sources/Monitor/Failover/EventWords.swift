@@ -4,6 +4,9 @@ extension ClusterTimeline.Event {
     /// The earliest time at which the event may have happened.
     var earliest: Double { notBefore ?? at }
 
+    /// Whether a cut or its repair concerns a single link. An injected one has a text only then.
+    var isOfOneLink: Bool { isInjected && !text.isEmpty }
+
     /// The queue that the event is about, or else its node.
     public var subject: String { queue ?? node }
 
@@ -16,9 +19,9 @@ extension ClusterTimeline.Event {
         case .nodeServing: base = "serves again"
         case .minority: base = "cannot reach a majority, closes client connections"
         case .drained: base = "goes into maintenance"
-        case .cut where text.contains("link"): return text.hasSuffix(": slow") ? text : text + " is cut"
+        case .cut where isOfOneLink: return text.hasSuffix(": slow") ? text : text + " is cut"
         case .cut: base = "cut off"
-        case .healed where text.contains("link"): return text + " works again"
+        case .healed where isOfOneLink: return text + " works again"
         case .healed: base = "its links work again"
         case .leaderLost where text == "of the metadata": return "no longer leads the metadata"
         case .leaderElected where text == "of the metadata":
@@ -59,7 +62,7 @@ extension Loss {
             case .running, .minority, .starting, .down, .draining, .stopped, .silent, .cutOff, nil: "went down"
             }
         case .cut where cause.text.hasSuffix(": slow"): "has a slow link"
-        case .cut: cause.text.contains("link") ? "lost a link" : "was cut off"
+        case .cut: cause.isOfOneLink ? "lost a link" : "was cut off"
         case .minority: "lost its majority"
         default: "lost its leader"
         }

@@ -50,7 +50,7 @@ public struct FailoverReport: Hashable, Sendable, Codable {
     }
 
     /// Creates a report of the newest loss in a recording.
-    public init(_ recording: FailoverRecording, faults: FaultState? = nil) {
+    public init(_ recording: FailoverRecording, links: [FaultState.Link] = []) {
         let timeline = FailoverTimeline(recording, width: 1)
         loss = timeline.loss?.cause
         down = recording.nodes.filter { !$0.state.isServing }.map(\.name)
@@ -69,6 +69,6 @@ public struct FailoverReport: Hashable, Sendable, Codable {
                 leaderlessLeast: line.leaderlessTime?.least, leaderlessMost: line.leaderlessTime?.most,
                 outageMilliseconds: line.outage.milliseconds, outage: word)
         }
-        stillSafe = StillSafe(recording, faults: faults).sentence
+        stillSafe = StillSafe(recording, links: links).sentence
     }
 }

@@ -78,8 +78,8 @@ struct LaneHistory {
         case .nodeServing: (.starting, .other)
         case .minority: (.other, .minority)
         // A single link that is cut leaves the node in the cluster.
-        case .cut: event.text.contains("link") ? nil : (.other, .cutOff)
-        case .healed: event.text.contains("link") ? nil : (.cutOff, .other)
+        case .cut: event.isOfOneLink ? nil : (.other, .cutOff)
+        case .healed: event.isOfOneLink ? nil : (.cutOff, .other)
         case .leaderLost, .leaderElected, .promoted, .unavailable, .available, .caughtUp, .dataLost, .mirrorLost,
             .drained:
             nil

@@ -111,6 +111,9 @@ extension ClusterPoll {
             return []
         } catch .forbidden {
             return []
+        } catch .server(500, _) {
+            // RabbitMQ 3.13.7 and 4.2.5 answer so while the node of a member is away.
+            return []
         }
     }
 }

@@ -23,12 +23,12 @@ public struct StillSafe: Sendable {
     /// Whether the nodes that serve are a majority.
     public var hasMajority: Bool { up * 2 > total }
 
-    /// Evaluates a recording, and the faults of a broker that can inject them.
-    public init(_ recording: FailoverRecording, faults: FaultState? = nil) {
+    /// Evaluates a recording, and the links between its nodes.
+    public init(_ recording: FailoverRecording, links: [FaultState.Link] = []) {
         total = recording.nodes.count
         let serving = recording.nodes.filter(\.state.isServing).map(\.name)
         up = serving.count
-        hasCutLink = faults?.links.contains { $0.isCut && $0.between.allSatisfy(serving.contains) } ?? false
+        hasCutLink = links.contains { $0.isCut && $0.between.allSatisfy(serving.contains) }
         stopped = []
         inMinority = recording.queues.filter(\.isInMinority).map(\.id.name)
         next = []
@@ -116,5 +116,5 @@ public struct StillSafe: Sendable {
 
 extension MonitorState {
     /// What one more failure would stop, by the newest answers.
-    public var stillSafe: StillSafe { StillSafe(recording, faults: faults.value) }
+    public var stillSafe: StillSafe { StillSafe(recording, links: cutLinks) }
 }

@@ -27,6 +27,8 @@ struct MonitorCore: Sendable {
     var mayAskNodes = false
     /// When a node last reported the members of a queue.
     var membersReadAt: Duration?
+    /// Whether the broker has failed to report members, and a node has been away since.
+    var areMembersUnknown = false
     var recountUntil = Duration.zero
     /// The hash of the last answer for each list that the broker may repeat.
     var fingerprints: [Resource: Int] = [:]
@@ -86,7 +88,9 @@ struct MonitorCore: Sendable {
             let planned = poller.countsInterval
             for case .keep(let request) in actions { request.query.keep(&self, answer, now) }
             // New counts change the time of the next ones, which the poller has planned already.
-            if poller.countsInterval != planned || poller.survey != nil && poller[.survey].isForced {
+            if poller.countsInterval != planned || poller.capabilities == nil
+                || poller.survey != nil && poller[.survey].isForced
+            {
                 actions += poller.wake(at: now)
             }
             return actions + followWatchList(at: now)
@@ -150,15 +154,26 @@ struct MonitorCore: Sendable {
 
     mutating func keep(_ nodes: [NodeInfo], at now: Duration) {
         if areOfAnotherCluster(nodes) { forgetCluster() }
+        let (poll, releases) = (poll(of: .nodes, at: now), state.releases)
+        let signal = NodeSignal(
+            node: nodeWatch.node(at: poller.endpoint) ?? "", from: poll.from, to: poll.to, answer: .init(nodes))
+        guard !asksNodes || !state.evidence.doubts(signal) else { return see(nodes, poll, at: now) }
         state.nodes.value = nodes.sorted { $0.name < $1.name }
         watchAffectedQueues()
-        see(nodes, poll(of: .nodes, at: now), at: now)
+        see(nodes, poll, at: now)
+        if nodes.allSatisfy({ $0.running != false }), state.clusterNodes.allSatisfy({ $0.state == .running }) {
+            areMembersUnknown = false
+        }
+        // Behind a load balancer, no connection is lost during an upgrade.
+        if !releases.isEmpty, !state.releases.isEmpty, releases != state.releases { poller.askForCapabilities() }
         state.history.record(nodes: nodes, at: now)
     }
 
     mutating func see(_ nodes: [NodeInfo], _ poll: LeadershipLog.Poll, at now: Duration) {
         if asksNodes {
-            see(NodeSignal.Answer(nodes), from: nodeWatch.node(at: poller.endpoint) ?? "", poll, at: now)
+            guard see(NodeSignal.Answer(nodes), from: nodeWatch.node(at: poller.endpoint) ?? "", poll, at: now) else {
+                return
+            }
         } else {
             state.evidence = NodeEvidence()
         }
@@ -201,6 +216,7 @@ struct MonitorCore: Sendable {
     mutating func watch(
         _ page: Page<QueueInfo>, _ asked: QueuePageRequest, as resource: Resource, at now: Duration
     ) {
+        guard !state.evidence.isDivided else { return }
         watchList.offer(page, asked)
         watchAffectedQueues()
         let (watched, witnesses, poll) = (watchList.queues, witnesses, poll(of: resource, at: now))

@@ -90,6 +90,8 @@ struct Poller: Sendable {
     var survey: Survey?
 
     private(set) var care = Care()
+    /// Whether the capabilities are those of a first look, because no overview has come yet.
+    private(set) var isAssuming = false
     private var heldSince = Duration.zero
     /// Until this time RabbitMQ may repeat an old list from its cache, also one that another client has requested.
     private var suspectUntil = Duration.zero
@@ -197,6 +199,7 @@ struct Poller: Sendable {
                 (self[resource].failures, self[resource].error, self[resource].notBefore) = (0, nil, .zero)
             }
             forceAll()
+            if isAssuming { askForCapabilities() }
         }
         care = new
         if let other {
@@ -209,6 +212,18 @@ struct Poller: Sendable {
             forceAll()
         }
         return dispatch(at: now)
+    }
+
+    /// Goes on without the answer to the first request, until the lists no longer hang.
+    mutating func assume(_ assumed: EndpointCapabilities) {
+        askForCapabilities()
+        (lastCapabilities, isAssuming) = (assumed, true)
+    }
+
+    /// Forgets the capabilities and the requests in flight, as after an upgrade.
+    mutating func askForCapabilities() {
+        turn(to: endpoint)
+        (self[.capabilities], isAssuming) = (Slot(), false)
     }
 
     /// The resource of a request in flight whose answer may be an old one.

@@ -48,6 +48,9 @@ extension MonitorCore {
     /// Gives the diagnosis a reading of the survey or of a panel.
     mutating func tell(_ reading: Reading, at now: Duration) {
         guard examination != nil else { return }
+        if reading.source == .queues, state.evidence.isDivided {
+            return tell(.failed(.queues, reason: "nodes that contradict each other answer at this address"), at: now)
+        }
         if case .overview(let overview) = reading { poller.survey?.isScreened = overview.hasManyQueues }
         if case .failed(let source, _) = reading { poller.survey?.note(source, readAt: now) }
         if let source = reading.source { poller.survey?.note(source, readAt: now) }
@@ -90,7 +93,7 @@ extension MonitorState {
     /// Nil before the first list of nodes.
     var nodeReports: [NodeReport]? {
         guard let listed = nodes.value else { return nil }
-        let cuts = injectsFaults ? faults.value?.links.filter(\.isCut) ?? [] : []
+        let cuts = cutLinks
         return clusterNodes.map { node in
             NodeReport(
                 listed.first { $0.name == node.name } ?? NodeInfo(name: node.name), state: node.state,

@@ -24,6 +24,7 @@ extension Survey {
             }
             round.replyTimes[source] = call.now() - began
         }
+        if let alarms = try await Self.alarms(at: call.endpoint) { round.readings.append((alarms, call.now())) }
         let deadline = max(start, call.now()) + Self.maxRequestTime
         for request in requests where call.now() < deadline {
             do throws(EndpointError) {
@@ -77,6 +78,19 @@ extension Survey {
             }
         case .streamReaders: return try await rabbitMQ?.streamReaders().map(Reading.streamReaders)
         case .streamPublishers: return try await rabbitMQ?.streamPublishers().map(Reading.streamPublishers)
+        }
+    }
+
+    /// Nil if the list of nodes has them, or if the broker refuses them too: the nodes are reported as not checked then.
+    private static func alarms(at endpoint: any Inspecting) async throws(EndpointError) -> Reading? {
+        let broker = try await endpoint.capabilities()
+        guard broker.product == .rabbitMQ, broker.user?.has(.monitoring) == false,
+            let rabbitMQ = endpoint as? any Surveying
+        else { return nil }
+        do throws(EndpointError) {
+            return .alarms(try await rabbitMQ.alarmedNodes().map { NodeReport($0, state: .running) })
+        } catch let error where !error.isUnanswered {
+            return nil
         }
     }
 

@@ -108,7 +108,9 @@ struct EventsPanel: Panel {
 
     static func afterEvent(_ state: inout ConsoleState) -> [Effect] {
         let monitor = state.liveMonitor
-        guard state.playback == nil, monitor.overview.value != nil, monitor.time != state[Self.self].seenAt else {
+        guard state.playback == nil, monitor.overview.value != nil || monitor.cluster.isAsked,
+            monitor.time != state[Self.self].seenAt
+        else {
             return []
         }
         var own = state[Self.self]

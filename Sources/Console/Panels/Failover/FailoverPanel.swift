@@ -27,7 +27,7 @@ struct FailoverPanel: Panel {
     }
 
     static func write(_ state: ConsoleState, to document: inout SnapshotDocument) {
-        document.add("failover", FailoverReport(state.monitor.recording, faults: state.monitor.faults.value))
+        document.add("failover", FailoverReport(state.monitor.recording, links: state.monitor.cutLinks))
         document.add("timeline", state.monitor.timeline.value)
         document.add("faults", answer: state.monitor.faults)
         document.add("nodes", answer: state.monitor.nodes)

@@ -70,6 +70,17 @@ extension Mutation {
                     throw .notFound("feature flag '\(name)'")
                 }
                 if let reason = flag.enableRefusal { throw .notBegun("enabling", reason: reason) }
+                // Not every flag that breaks a mixed cluster is marked as unavailable in it (RabbitMQ 4.2.5 beside 4.3.6).
+                let nodes = try await endpoint.nodes()
+                let releases = Set(nodes.compactMap(\.version)).sorted()
+                guard releases.count < 2 else {
+                    throw .notBegun(
+                        "enabling",
+                        reason: "the nodes run \(releases.joined(separator: " and ")); finish the upgrade first")
+                }
+                if let away = nodes.first(where: { $0.running == false }) {
+                    throw .notBegun("enabling", reason: "\(away.name) is not running, so its release is unknown")
+                }
                 return .enabling(flag)
             },
             perform: { context throws(EndpointError) in

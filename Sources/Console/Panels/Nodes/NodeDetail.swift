@@ -7,8 +7,9 @@ extension ObjectDetail {
         let state = context.state(of: node)
         add("state", state?.rawValue, state?.role ?? .text)
         if let evidence = context.evidence(of: node.name) { add("known because it", evidence) }
-        if let stop { add("may be stopped", stop.text, stop.role) }
+        if let stop { add("safe to stop", stop.text, stop.role) }
         add("maintenance", flag: node.beingDrained)
+        add("release", node.version)
         add("type", node.type)
         add("up for", node.uptime.map { Figures.age(.milliseconds($0)) })
         let roles = context.roles(of: node.name)

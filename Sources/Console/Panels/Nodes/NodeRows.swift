@@ -36,7 +36,11 @@ enum NodeRows {
             "running, draining, stopped (on purpose), starting, silent, cut off, minority, paused, crashed, down",
             \.state?.rawValue
         ).styled(\.state?.role),
-        .text("STOP?", 8, 1, "whether it may be stopped now; its detail says why", \.stop?.word).styled(\.stop?.role),
+        .text(
+            "SAFE TO STOP", 14, 1,
+            "whether it may be stopped now, or how many queues would be unavailable; its detail says why", \.stop?.word
+        ).styled(\.stop?.role),
+        .text("RELEASE", 7, 3, "the release of RabbitMQ that it runs", \.info.version).field("release"),
         .count("LEADERS", 7, 1, "loaded queues that it leads or stores", \.roles?.leaders)
             .written { $0.text($0.roles?.leaders) },
         .count("FOLLOWERS", 9, 2, "replicated queues in which it is a follower", \.roles?.followers)

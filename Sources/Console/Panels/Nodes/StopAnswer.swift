@@ -3,7 +3,7 @@ import Monitor
 
 /// The answer to "may I stop this node now?".
 struct StopAnswer: Sendable {
-    /// "yes", "wait" or "no".
+    /// "yes", "wait", "no", "unknown", or how many queues would be unavailable.
     let word: String
     let reason: String
     let role: ThemeRole
@@ -16,8 +16,11 @@ struct StopAnswer: Sendable {
         guard nodes.count > 1, monitor.cluster[node]?.isServing == true, let page = monitor.queues.value else {
             return nil
         }
-        let impact = StopCheck(of: node, monitor).impact
-        let scope = NodeContext.isWhole(monitor) ? "" : " (of \(Figures.exact(page.items.count)) loaded queues)"
+        let check = StopCheck(of: node, monitor)
+        let impact = check.impact
+        let partial =
+            NodeContext.isWhole(monitor)
+            ? nil : "only \(page.items.count.counting("queue")) of this view could be checked"
         let returning = nodes.first {
             $0.name != node
                 && ($0.state == .starting || $0.isServing && !StopCheck.behind(on: $0.name, monitor).isEmpty)
@@ -32,11 +35,17 @@ struct StopAnswer: Sendable {
             let cause = returning.map { ", until \($0.name) has caught up" } ?? ""
             (word, role) = (returning == nil ? "no" : "wait", returning == nil ? .critical : .warning)
             reason = "\(ClusterSnapshot.list(impact.losesMajority)) would have no majority\(cause)"
+        } else if let doubt = check.doubt ?? partial {
+            (word, reason, role) = ("unknown", doubt, .warning)
         } else if !impact.unavailable.isEmpty {
-            (word, role) = ("yes, but", .warning)
-            reason = "\(ClusterSnapshot.list(impact.unavailable)) would be away until it is back\(scope)"
+            let stopped = Set(impact.unavailable)
+            let lost = page.items.filter { $0.durable == false && stopped.contains($0.id) }.map(\.id)
+            (word, role) = ("\(Figures.count(stopped.count)) unavailable", .warning)
+            reason =
+                "\(ClusterSnapshot.list(impact.unavailable)) would be unavailable until it is back"
+                + (lost.isEmpty ? "" : "; \(ClusterSnapshot.list(lost)) would be lost for not being durable")
         } else {
-            (word, reason, role) = ("yes", "no queue would stop\(scope)", .good)
+            (word, reason, role) = ("yes", "no queue would stop", .good)
         }
     }
 }

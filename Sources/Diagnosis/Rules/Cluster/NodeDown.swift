@@ -28,7 +28,8 @@ struct NodeDown: Rule {
     var summary: String {
         switch state {
         case .minority: "cut off from the majority"
-        case .cutOff: "cut off from the majority: a partition"
+        case .cutOff: "cut off from the other nodes"
+        case .silent: "silent: it does not answer"
         case .stopped: "stopped on purpose"
         case .draining: "in maintenance: takes no clients"
         default: state.rawValue

@@ -12,7 +12,7 @@ struct ResourceAlarm: Rule {
     let blockedConnections: Int
 
     static func find(in facts: Facts) -> [Finding] {
-        facts.observed.nodes.compactMap { node in
+        (facts.observed.nodes + facts.observed.alarmed).compactMap { node in
             guard let alarms = node.alarms, !alarms.isEmpty, node.state.isServing else { return nil }
             let blocked = facts.observed.connections.values.count { $0.info.state == "blocked" }
             return Self(resources: alarms, blockedConnections: blocked).finding(
