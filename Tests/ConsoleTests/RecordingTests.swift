@@ -123,6 +123,28 @@ private func watched() throws -> ConsoleState {
         }
     }
 
+    @Test("the report begins with a summary, dates nothing before the first look, and names the time without an answer")
+    func summary() throws {
+        var state = try Fixture.console(monitor: Fixture.monitor({ $0.nodes.value?[1].running = false }, queues: []))
+        for step in 1...8 {
+            var monitor = state.monitor
+            monitor.time = .seconds(60 + 5 * step)
+            monitor.status = (4...5).contains(step) ? .unreachable(.unreachable("mq", reason: "no route")) : .live
+            monitor.overview.sampledAt = monitor.time
+            _ = state.update(.monitor(monitor), at: monitor.time)
+        }
+        var recorder = Recorder(writer: try RecordingWriter(path: path))
+        try recorder.save(&state, isLast: true)
+        let report = try Recording(path: path).report(utcOffset: .zero)
+        #expect(
+            report.split(separator: "\n")[1...3] == [
+                "- RabbitMQ 3.10.8 was watched on 1970-01-01 from 00:01:05.0 to 00:01:40.0 UTC.",
+                "- rabbit@mq-2 was down from before 00:01:05.0 for at least 35.0 s, to the end. For 15.0 s, nothing was observed.",
+                "- At the end: rabbit@mq-2: down.",
+            ])
+        #expect(report.contains("Anything from 00:01:15.0 to 00:01:30.0: no node answered the console."))
+    }
+
     @Test("events and the user's actions survive a restart, each with its broker; a demo begins without")
     func eventsSurvive() throws {
         let file = EventFile(beside: ActionLog(file: folder.appending(path: "actions.jsonl")))

@@ -199,7 +199,8 @@ func missedRestart() {
     #expect(watcher.line("mail")?.leaderlessTime == .init(least: 0, most: 25_100))
 }
 
-@Test("a loss is noticed from nodes and lists alone, while no queue is looked at; a list ends none")
+@Test(
+    "a loss is noticed from nodes and lists alone, while no queue is looked at; a list ends none while a node is down")
 func noticedElsewhere() {
     var watcher = Watcher()
     watcher.seeNodes(1)
@@ -212,6 +213,18 @@ func noticedElsewhere() {
     #expect(watcher.recording.events.count == 3)
     watcher.see(13, orders: "b", down: "a")
     #expect(watcher.line("orders")?.leaderlessTime == .init(least: 0, most: 12_100))
+}
+
+@Test("a classic queue is back with its node, also while only lists are read")
+func backWithItsNode() {
+    var watcher = Watcher()
+    watcher.seeNodes(1)
+    watcher.list(2, orders: "b")
+    for second in [6.0, 50] { watcher.seeNodes(second, down: "a") }
+    watcher.seeNodes(54)
+    for second in [55.0, 360] { watcher.list(second, orders: "b") }
+    #expect(watcher.recording.events.map(\.kind) == [.nodeDown, .unavailable, .nodeServing, .available])
+    #expect(watcher.recording.events.last?.at == 55_000)
 }
 
 @Test("a first look sees what is down, not when that began")

@@ -1,3 +1,4 @@
+import Diagnosis
 import DrillModel
 import Foundation
 import ManagementModel
@@ -27,16 +28,59 @@ private struct Report {
         let timeline = recording.events.filter { !$0.subject.hasPrefix(ProbeReading.prefix) }.sorted {
             $0.time < $1.time
         }.map { [clock($0.time), $0.subject, $0.text] }
+        let (nodes, queues) = (nodes, queues)
+        let scope =
+            "\(last.capabilities?.title ?? "The broker") was watched on \(day) from \(clock(start)) to \(clock(end)) \(zone)."
         return [
             "# Incident on \(escaped(recording.broker))",
-            "\(escaped(last.capabilities?.title ?? "")), \(day), \(clock(start)) to \(clock(end)) \(zone).",
-            "## Nodes", table(["Node", "State", "From", "For"], nodes),
+            ([scope] + summary(nodes, queues)).map { "- " + escaped($0) }.joined(separator: "\n"),
+            "## Nodes",
+            table(["Node", "State", "From", "For"], nodes.map { [$0.node, $0.state, $0.from, $0.length] }),
             "## Queues", table(["Queue", "Failure", "Without a leader or node", "Without confirms"], queues),
             "## Messages", messages,
             "## Timeline", table(["Time", "Subject", "What happened"], timeline),
             "## Peaks", table(["Figure", "Peak", "At"], peaks),
             "## Not measured", gaps.map { "- " + $0 }.joined(separator: "\n"),
         ].joined(separator: "\n\n")
+    }
+
+    /// At most four lines, for a ticket.
+    private func summary(_ nodes: [Absence], _ queues: [[String]]) -> [String] {
+        func listed(_ parts: [String], separator: String) -> String {
+            parts.prefix(3).joined(separator: separator)
+                + (parts.count > 3 ? "\(separator)and \((parts.count - 3).grouped) more" : "")
+        }
+        let absences = nodes.map { "\($0.node) was \($0.state) from \($0.from) for \($0.length)" }
+        let affected = queues.compactMap(\.first).distinctNames
+        let unseen = unobserved.reduce(Duration.zero) { $0 + ($1.upperBound - $1.lowerBound) }
+        let lasting = Verdict(last.problems).alarms.map { String($0.problem.sentence.dropLast()) }
+        return [
+            (absences.isEmpty ? "No node was seen to fail" : listed(absences, separator: "; ")) + "."
+                + (unseen > .zero
+                    ? " For \(FailoverWords.span(unseen / .milliseconds(1))), nothing was observed." : ""),
+            affected.isEmpty
+                ? nil
+                : "Of the watched queues, \(listed(affected, separator: ", ")) \(affected.count == 1 ? "was" : "were") affected.",
+            last.recording.clients.map {
+                "Of \($0.confirmed.counting("confirmed test message")), \($0.lost.grouped) \($0.lost == 1 ? "was" : "were") lost."
+            },
+            lasting.isEmpty ? nil : "At the end: \(listed(lasting, separator: "; ")).",
+        ].compactMap { $0 }
+    }
+
+    /// The times in which no node answered the console.
+    private var unobserved: [ClosedRange<Duration>] {
+        var (spans, start): ([ClosedRange<Duration>], Duration?) = ([], nil)
+        for (place, moment) in moments.enumerated() {
+            let state = moment.state
+            let pulses = state.clusterNodes.compactMap { state.cluster.heartbeat(of: $0.name)?.answer }
+            let isBlind =
+                pulses.isEmpty ? state.status.error != nil : pulses.allSatisfy { $0 == .silent || $0 == .refused }
+            if isBlind { start = start ?? moments[max(0, place - 1)].state.time }
+            guard !isBlind || place == moments.count - 1, let from = start.take(), from < state.time else { continue }
+            spans.append(from...state.time)
+        }
+        return spans
     }
 
     private func clock(_ seconds: Double) -> String { String(FailoverWords.clock(seconds, offset: offset).prefix(10)) }
@@ -52,8 +96,12 @@ private struct Report {
             .map { "| " + $0.joined(separator: " | ") + " |" }.joined(separator: "\n")
     }
 
-    /// Each time in which a node did not run.
-    private var nodes: [[String]] {
+    /// A time in which a node did not run, in words.
+    private struct Absence {
+        let node, state, from, length: String
+    }
+
+    private var nodes: [Absence] {
         var spells: [(node: ClusterNode, from: Duration, to: Duration?)] = []
         for moment in moments {
             for node in moment.state.clusterNodes {
@@ -71,9 +119,10 @@ private struct Report {
             let doubt = both(node.since, node.notBefore).map { $0 - $1 }.flatMap {
                 $0 > 3_000 ? ", and up to \(FailoverWords.span($0)) before" : nil
             }
-            return [
-                node.name, node.state.rawValue, clock(from), length + (to == nil ? ", to the end" : "") + (doubt ?? ""),
-            ]
+            let wasSoAtFirst = node.since == nil && from == moments[0].state.time
+            return Absence(
+                node: node.name, state: node.state.rawValue, from: (wasSoAtFirst ? "before " : "") + clock(from),
+                length: (wasSoAtFirst ? "at least " : "") + length + (to == nil ? ", to the end" : "") + (doubt ?? ""))
         }
     }
 
@@ -141,6 +190,9 @@ private struct Report {
             gaps.append("The leaders of \(Figures.exact(total - last.watched.count)) queues that were not watched.")
         }
         if last.areStatisticsOff { gaps.append("Rates and memory: the broker's statistics are off.") }
+        gaps += unobserved.map {
+            "Anything from \(clock($0.lowerBound)) to \(clock($0.upperBound)): no node answered the console."
+        }
         var since: Duration?
         for (place, moment) in moments.enumerated() {
             let isOld = moment.state.status != .live || moment.state.cluster.hasHangingLists

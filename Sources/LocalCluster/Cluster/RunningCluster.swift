@@ -33,6 +33,8 @@ public final class RunningCluster: Sendable {
     /// Whether all nodes have served once. Later starts are requested by a user, so the timeline marks them as
     /// injected.
     private let hasStarted = Mutex(false)
+    /// The nodes that have served clients at some time.
+    private let served = Mutex<Set<String>>([])
     private let (nodeChanges, nodeChangesEnd) = AsyncStream<(node: Int, isAlive: Bool)>.makeStream()
     private let trouble: @Sendable (String) -> Void
     /// Counts messages on the client side, for the timeline.
@@ -158,7 +160,10 @@ public final class RunningCluster: Sendable {
             if before.phase == .dead {
                 timeline.note(.nodeUp, node.name, isInjected: hasStarted.withLock { $0 }, text: "started")
             }
-            if now.isServing, !before.isServing { timeline.note(.nodeServing, node.name) }
+            if now.isServing, !before.isServing {
+                let isFirst = served.withLock { $0.insert(node.name).inserted }
+                timeline.note(.nodeServing, node.name, text: isFirst ? "accepts clients" : "")
+            }
             if before.isServing, !now.isServing, now.isInMinority { timeline.note(.minority, node.name) }
         }
         changes.fire()

@@ -16,7 +16,7 @@ extension ClusterTimeline.Event {
         switch kind {
         case .nodeDown: return text.isEmpty ? "is down" : text
         case .nodeUp: return text.isEmpty ? "starts" : text
-        case .nodeServing: base = "serves again"
+        case .nodeServing: return text.isEmpty ? "serves again" : text
         case .minority: base = "cannot reach a majority, closes client connections"
         case .drained: base = "goes into maintenance"
         case .cut where isOfOneLink: return text.hasSuffix(": slow") ? text : text + " is cut"

@@ -225,9 +225,14 @@ struct LeadershipLog: Sendable {
     }
 
     /// Reads the leaders of the watched queues from a queue list while they are not polled: when a node goes down, the
-    /// log must know which queues it led. The list may be some seconds old, so it does not end a loss.
+    /// log must know which queues it led. The list may be some seconds old, so it ends a loss only
+    /// once all nodes of the queue serve again.
     mutating func learn(_ listed: [QueueInfo], watched: [QueueID], _ poll: Poll) {
         let down = down
+        let back = listed.filter {
+            self[$0.id].map { $0.leader == nil && down.isDisjoint(with: $0.members) } == true && !$0.isDown
+        }
+        if !back.isEmpty { see(back.map { QueueLeadership($0) }, asked: back.map(\.id), among: watched, poll) }
         queues = watched.compactMap { id in
             let known = queues.first { $0.queue.id == id }
             if let known, known.queue.leader == nil { return known }

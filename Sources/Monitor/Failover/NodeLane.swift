@@ -57,7 +57,10 @@ struct LaneHistory {
         var phases: [(from: Double, phase: NodeLane.Phase)] = []
         for event in recording.events where event.node == node.name && event.queue == nil {
             guard let (before, after) = change(event) else { continue }
-            if phases.isEmpty { phases.append((-.infinity, before)) }
+            // A node that was away at the first poll may be back without ever being seen to start.
+            if phases.isEmpty {
+                phases.append((-.infinity, recording.isPolled && before == .starting ? .down : before))
+            }
             phases.append((event.at, after))
         }
         let now = phase(node.state)
