@@ -47,7 +47,7 @@ private struct Report {
     /// At most four lines, for a ticket.
     private func summary(_ nodes: [Absence], _ queues: [[String]]) -> [String] {
         func listed(_ parts: [String], separator: String) -> String {
-            parts.prefix(3).joined(separator: separator)
+            parts.prefix(3).joined(separator: parts.count == 2 && separator == ", " ? " and " : separator)
                 + (parts.count > 3 ? "\(separator)and \((parts.count - 3).grouped) more" : "")
         }
         let absences = nodes.map { "\($0.node) was \($0.state) from \($0.from) for \($0.length)" }
@@ -73,9 +73,10 @@ private struct Report {
         var (spans, start): ([ClosedRange<Duration>], Duration?) = ([], nil)
         for (place, moment) in moments.enumerated() {
             let state = moment.state
-            let pulses = state.clusterNodes.compactMap { state.cluster.heartbeat(of: $0.name)?.answer }
+            let pulses = state.clusterNodes.map { state.cluster.heartbeat(of: $0.name)?.answer }
             let isBlind =
-                pulses.isEmpty ? state.status.error != nil : pulses.allSatisfy { $0 == .silent || $0 == .refused }
+                !pulses.isEmpty && pulses.allSatisfy { $0 == .silent || $0 == .refused }
+                || state.status.error != nil && !pulses.contains(.answers)
             if isBlind { start = start ?? moments[max(0, place - 1)].state.time }
             guard !isBlind || place == moments.count - 1, let from = start.take(), from < state.time else { continue }
             spans.append(from...state.time)

@@ -81,8 +81,10 @@ public struct ProblemLog: Sendable, Codable {
         if problem.kind.isOfCluster { return problem.kind == .brokerUnreachable || observed.contactFailure == nil }
         if problem.subject.type == .queue, observed.queues[problem.subject.id] == nil { return true }
         if problem.severity == .info { return true }
+        // The state of a queue is reported, not inferred.
+        let quiet = problem.kind == .queueDown ? 0 : facts.patience / 4
         return problem.kind.rule.needs.allSatisfy { observed.readAt[$0] ?? 0 > problem.seenAt }
-            && facts.now > problem.seenAt + facts.patience / 4
+            && facts.now > problem.seenAt + quiet
     }
 
     /// Gives each problem the first cause that explains it, or that cause's own cause.
