@@ -49,6 +49,20 @@ import Testing
         #expect(log.uncountedProtocols == ["AMQP 1.0"])
     }
 
+    @Test("a batch of dead letters is a note with its source, and after some minutes only old")
+    func batch() throws {
+        func build(_ scene: inout Scene) {
+            let count = scene.time < 60 ? 0 : 500
+            scene.consumed(
+                "pay", ["x-dead-letter-exchange": "", "x-dead-letter-routing-key": "pay.dlq"], rejected: count)
+            scene.queue("pay.dlq", ready: count, unread: -count)
+        }
+        var watch = try Watch(minutes: 3, build)
+        #expect(watch.verdict.notes.map(\.problem.cause.summary) == ["has just received 500 messages rejected by pay"])
+        try watch.pass(180, build)
+        #expect(watch.verdict.notes.map(\.problem.cause.summary) == ["holds 500 dead letters"])
+    }
+
     @Test("a muted problem is counted apart, and returns when its time is over or when it gets worse")
     func muting() throws {
         func lose(_ scene: inout Scene, _ lost: Int) {

@@ -201,10 +201,7 @@ private let losses: [Situation] = [
         $0.consumed("billing", deadLetters(to: "billing.dlq"), acked: $1 * 8, rejected: $1 * 2)
         $0.queue("billing.dlq", ready: $1 * 2, unread: -$1 * 2)
     },
-    Situation(
-        "a batch is rejected at once", "warning dead-letters-arriving pay.dlq", saying: "500 messages rejected by pay",
-        minutes: 3
-    ) {
+    Situation("a batch was rejected at once") {
         $0.consumed("pay", deadLetters(to: "pay.dlq"), acked: $1, rejected: $1 < 60 ? 0 : 500)
         $0.queue("pay.dlq", ready: $1 < 60 ? 0 : 500, unread: $1 < 60 ? 0 : -500)
     },

@@ -49,7 +49,7 @@ struct DeadLettersArriving: Rule {
             lasted: queue.total.risingFor(gap: max(window / 2, 4 / max(rate, 1e-3))), chart: (.ready, queue.total))
     }
 
-    /// Many messages that consumers have rejected at once in the last minutes, as after a bad deployment.
+    /// Many messages that consumers have rejected at once in the last minutes. That is over, so it is no alarm.
     private static func burst(into queue: QueueFacts) -> Finding? {
         let window = queue.facts.windows[3]
         let count = queue.total.change(over: window)
@@ -59,7 +59,7 @@ struct DeadLettersArriving: Rule {
         guard count >= minBurst, !sources.isEmpty else { return nil }
         let origins = sources.map { Origin(queue: $0.id.name, reason: .rejected, share: nil) }
         return Self(count: count, perSecond: 0, origins: origins, forecast: nil).finding(
-            .warning, queue.object, with: sources.map(\.object),
+            .info, queue.object, with: sources.map(\.object),
             lasted: queue.total.duration { $0 > queue.latest.total - count },
             chart: (.ready, queue.total))
     }
