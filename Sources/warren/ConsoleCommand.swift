@@ -22,7 +22,7 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost {
             otherwise. A missing or wrong password is asked for at the terminal.
 
             Exit codes: 0 done, 1 the answer is no, 2 usage, 69 endpoint unreachable, 77 not permitted.
-            """)
+            """, shouldDisplay: false)
 
     @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
     @OptionGroup(title: "A remote broker") var remote: EndpointOptions

@@ -104,7 +104,9 @@ struct FailoverPanelTests {
         func nodes(_ screen: [String]) -> [(name: String, leads: Int, isSelected: Bool)] {
             screen.compactMap { line in
                 let cells = line.drop { "│> ".contains($0) }.split(separator: " ")
-                guard cells.count > 3, cells[1] == "running", let leads = cells[2...].lazy.compactMap({ Int($0) }).first
+                // The leaders follow the release.
+                guard cells.count > 3, cells[1] == "running",
+                    let leads = cells[2...].drop(while: { !$0.contains(".") }).lazy.compactMap({ Int($0) }).first
                 else { return nil }
                 return (String(cells[0]), leads, line.hasPrefix("│>"))
             }

@@ -45,9 +45,9 @@ func nodeRoles() throws {
         monitor.faults.value?.links[2].slowMilliseconds = 100
     }
     #expect(state.lines[3].hasPrefix(" NODE▲"))
-    #expect(state.texts[4].contains("running unknown – 0 1 0/1 12 cut warren2"))
-    #expect(state.texts[5].contains("running unknown – 3 0 0 0 cut warren1, slow warren3"))
-    #expect(state.texts[6].contains("running no – 0 1 1 0 slow warren2"))
+    #expect(state.texts[4].contains("running unknown 1 0 1 0/1 12 cut warren2"))
+    #expect(state.texts[5].contains("running unknown 1 3 0 0 0 cut warren1, slow warren3"))
+    #expect(state.texts[6].contains("running no 1 0 1 1 0 slow warren2"))
 }
 
 @Test("under the nodes stand their links as a matrix")

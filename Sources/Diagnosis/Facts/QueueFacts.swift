@@ -207,7 +207,7 @@ final class QueueFacts {
         else { return .kept(in: deadLetterTargets.map(\.id.name)) }
         guard routing.hasExchange(ObjectID(vhost: id.vhost, name: exchange)) else { return .missingExchange(exchange) }
         let unrouted = routes.filter { $0.queues == [] && !$0.route.passesPlugin }
-        // Messages that were sent to the queue by its name have that name as their key, whatever its bindings are.
+        // Messages that were sent to the queue by its name have that name as their key, regardless of its bindings.
         let mayComeByName =
             rules.deadLetterKey == nil
             && !routing.route(from: ObjectID(vhost: id.vhost, name: exchange), keys: [Array(id.name.utf8)]).queues

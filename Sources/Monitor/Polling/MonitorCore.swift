@@ -165,7 +165,9 @@ struct MonitorCore: Sendable {
             areMembersUnknown = false
         }
         // Behind a load balancer, no connection is lost during an upgrade.
-        if !releases.isEmpty, !state.releases.isEmpty, releases != state.releases { poller.askForCapabilities() }
+        if !releases.isEmpty, !state.releases.isEmpty, releases != state.releases, !poller.care.holdsLists {
+            poller.askForCapabilities()
+        }
         state.history.record(nodes: nodes, at: now)
     }
 

@@ -14,7 +14,7 @@ public struct DiagnosisOptions: Sendable {
     public init(patience: Seconds = Diagnosis.defaultPatience) { self.patience = patience }
 }
 
-/// Decides what to read for the diagnosis, whichever panel is open. A list that a panel has just read is not read again.
+/// Decides what to read for the diagnosis, on every panel. A list that a panel has just read is not read again.
 struct Survey: Sendable {
     /// What one round has read.
     struct Round: Sendable {

@@ -40,7 +40,7 @@ enum NodeRows {
             "SAFE TO STOP", 14, 1,
             "whether it may be stopped now, or how many queues would be unavailable; its detail says why", \.stop?.word
         ).styled(\.stop?.role),
-        .text("RELEASE", 7, 3, "the release of RabbitMQ that it runs", \.info.version).field("release"),
+        .text("RELEASE", 7, 3, "the release that it runs", \.info.version).field("release"),
         .count("LEADERS", 7, 1, "loaded queues that it leads or stores", \.roles?.leaders)
             .written { $0.text($0.roles?.leaders) },
         .count("FOLLOWERS", 9, 2, "replicated queues in which it is a follower", \.roles?.followers)
@@ -75,7 +75,10 @@ enum NodeRows {
 
     static func rows(_ nodes: [NodeInfo], _ monitor: MonitorState) -> [Row<ListedNode>] {
         let context = NodeContext(monitor)
-        return nodes.map { node in
+        return nodes.map { listed in
+            var node = listed
+            // Warren's nodes share a process, and LavinMQ lists only the one that answers.
+            if monitor.capabilities?.product != .rabbitMQ { node.version = monitor.capabilities?.version }
             var row = row(node, context)
             row.item.stop = StopAnswer(node.name, monitor)
             return row
