@@ -67,13 +67,14 @@ struct ConsoleSession {
         return try outcome.get()
     }
 
-    func snapshot(at size: Size, panel: PanelID, watching: Duration = .zero, diagnoses: Bool = true) async throws
-        -> Snapshot
-    {
+    func snapshot(
+        at size: Size, panel: PanelID, watching: Duration = .zero, diagnoses: Bool = true,
+        timeout: Duration = Snapshot.defaultTimeout
+    ) async throws -> Snapshot {
         do {
             return try await Snapshot.capture(
                 from: broker.endpoints, settings: broker.settings, size: size, panel: panel, watching: watching,
-                diagnoses: diagnoses)
+                diagnoses: diagnoses, timeout: timeout)
         } catch {
             throw error.failure
         }

@@ -68,7 +68,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
 
     /// How long the demo watches its traffic without a terminal.
     private static let watching = Duration.seconds(6)
-    /// How long the first message may take on a busy machine.
+    /// How long the first message, and then the first figures, may take on a busy machine.
     private static let maxStart = Duration.seconds(120)
 
     /// Waits for the traffic to begin, watches it and prints the overview. A signal ends the wait, so that the caller can
@@ -82,8 +82,9 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
                 }
                 try await Task.sleep(for: .milliseconds(50))
             }
-            return try await session.snapshot(at: Size(columns: 100, rows: 30), panel: .overview, watching: watching)
-                .text
+            return try await session.snapshot(
+                at: Size(columns: 100, rows: 30), panel: .overview, watching: watching, timeout: maxStart
+            ).text
         }
         print(text)
     }

@@ -5,6 +5,9 @@ public import Terminal
 
 /// The state of a broker and the text of a panel, taken once and without a terminal: what `warren snapshot` prints.
 public struct Snapshot: Sendable {
+    /// How long a broker may take for its answers.
+    public static let defaultTimeout = Duration.seconds(15)
+
     let state: ConsoleState
     /// The panel as text, lines without blanks at their ends.
     public let text: String
@@ -25,7 +28,7 @@ public struct Snapshot: Sendable {
     /// text shows that.
     public static func capture(
         from endpoints: [PollingClient.Endpoint], settings: ConsoleSettings, size: Size,
-        panel: PanelID = .queues, watching: Duration = .zero, diagnoses: Bool = true, timeout: Duration = .seconds(15)
+        panel: PanelID = .queues, watching: Duration = .zero, diagnoses: Bool = true, timeout: Duration = defaultTimeout
     ) async throws(EndpointError) -> Snapshot {
         let (states, publish) = AsyncStream.makeStream(of: MonitorState.self)
         let visible = panel.resources
@@ -64,7 +67,6 @@ public struct Snapshot: Sendable {
         }
         throw Task.isCancelled ? .cancelled : .timedOut(client.endpoint.address, after: timeout)
     }
-
 }
 
 extension Snapshot {
