@@ -342,7 +342,9 @@ let package = Package(
         .testTarget(name: "ConfigTests", dependencies: ["Config", "POSIX", "Proxy"], swiftSettings: settings),
         .testTarget(
             name: "MonitorTests",
-            dependencies: ["Monitor", "ManagementModel", "DrillModel", "Pagination", "Diagnosis"],
+            dependencies: [
+                "Monitor", "ManagementModel", "DrillModel", "Pagination", "Diagnosis", "SeededRandom", "TestSupport",
+            ],
             swiftSettings: settings),
         .testTarget(
             name: "ConsoleTests",

@@ -28,15 +28,21 @@ extension RemoteEndpoint: NodeAsking {
 
     /// - Throws: `forbidden` without the tag monitoring.
     public func members(of queue: QueueID) async throws(EndpointError) -> [ReplicaStatus] {
-        try await ask(Self.path("queues/quorum", queue) + "/status", Self.title("queue", queue), over: links.status)
+        let broker = known.withLock { $0 } ?? links.identity.withLock { $0 }
+        return try await ask(
+            Self.path("queues/quorum", queue) + "/status", Self.title("queue", queue),
+            over: broker?.isAtLeast(4, 3) == true ? links.status : links.slowStatus)
     }
 
     /// `GET /api/version` and `/api/whoami`, which are asked only once.
     public func identity() async throws(EndpointError) -> EndpointCapabilities {
         if let known = links.identity.withLock({ $0 }) { return known }
-        let version: String = try await ask("/api/version", "its version", over: links.status)
         var overview = Overview()
-        overview.rabbitmqVersion = version
+        do throws(EndpointError) {
+            overview.rabbitmqVersion = try await ask("/api/version", "its version", over: links.status) as String
+        } catch .notFound {
+            // RabbitMQ 3 names its release only in the overview.
+        }
         var identity = EndpointCapabilities(remote: overview)
         identity.user = try await ask("/api/whoami", "the user", over: links.status)
         links.identity.withLock { $0 = identity }
@@ -88,11 +94,13 @@ final class NodeLinks: Sendable {
     private static let heartbeatLimits = RemoteLimits(
         connectTimeout: Heartbeat.limit, requestTimeout: Heartbeat.limit, maxReplySize: RemoteLimits.maxErrorBodySize)
     /// Enough for three silent members of seven.
-    private static let statusLimits = RemoteLimits(connectTimeout: Heartbeat.limit, requestTimeout: .seconds(8))
+    private static let statusTime = Duration.seconds(8)
+    /// Enough for two silent members before 4.3.
+    private static let slowStatusTime = Duration.seconds(28)
     private static let maxNeighbours = 64
 
     let status: Transport
-    /// For the list of nodes, which waits longer for a silent one.
+    /// For the requests that wait longer for a silent node.
     let slowStatus: Transport
     let identity = Mutex<EndpointCapabilities?>(nil)
     let quorumQueues = Mutex<[QueueID]?>(nil)
@@ -105,10 +113,13 @@ final class NodeLinks: Sendable {
         _ url: EndpointURL, credentials: Credentials, tls: TLSConfiguration, proxy: ProxyServer?, proxies: ProxyRules,
         obstacle: @escaping RemoteEndpoint.Obstacle
     ) {
-        status = Transport(
-            url, credentials: credentials, limits: Self.statusLimits, tls: tls, proxy: proxy, obstacle: obstacle)
-        slowStatus = Transport(
-            url, credentials: credentials, limits: RemoteLimits(), tls: tls, proxy: proxy, obstacle: obstacle)
+        func link(waiting time: Duration) -> Transport {
+            var limits = RemoteLimits(connectTimeout: Heartbeat.limit, requestTimeout: time)
+            // Behind a load balancer, several questions may wait at the silent node.
+            limits.connections = 16
+            return Transport(url, credentials: credentials, limits: limits, tls: tls, proxy: proxy, obstacle: obstacle)
+        }
+        (status, slowStatus) = (link(waiting: Self.statusTime), link(waiting: Self.slowStatusTime))
         own = Transport(url, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy, obstacle: obstacle)
         (self.tls, self.proxies) = (tls, proxies)
     }

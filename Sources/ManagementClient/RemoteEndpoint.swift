@@ -25,7 +25,7 @@ public final class RemoteEndpoint: Inspecting, Administering {
     let scraper: MetricsScraper
     let links: NodeLinks
     let recent = Mutex(Recent())
-    private let known = Mutex<EndpointCapabilities?>(nil)
+    let known = Mutex<EndpointCapabilities?>(nil)
     /// Those of the nodes that ran at the last list.
     private let releases = Mutex<Set<String>?>(nil)
     /// The last reply of each type, with the hash of its body. Types that are not asked for again are soon dropped.

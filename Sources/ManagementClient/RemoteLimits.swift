@@ -7,6 +7,8 @@ public struct RemoteLimits: Hashable, Sendable {
     public var requestTimeout: Duration
     /// The largest reply read, bytes. RabbitMQ's list of 10,000 queues has 14 MB.
     public var maxReplySize: Int
+    /// How many reads may be in flight at once.
+    var connections = Self.requestsInFlight
 
     /// The largest reply unless told otherwise: 64 MiB.
     public static let defaultLargestReply = 64 << 20

@@ -74,7 +74,7 @@ final class Transport: Sendable {
         configuration.redirectConfiguration = .disallow
         configuration.decompression = .enabled(limit: .size(limits.maxReplySize))
         configuration.timeout.connect = TimeAmount(limits.connectTimeout)
-        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = RemoteLimits.requestsInFlight
+        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = limits.connections
         // A broker that is down must be reported at once: the caller has other nodes to ask.
         configuration.connectionPool.retryConnectionEstablishment = false
         configuration.proxy = proxy.map { proxy in

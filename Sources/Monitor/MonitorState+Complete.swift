@@ -1,10 +1,11 @@
+import Diagnosis
 import ManagementModel
 
 extension MonitorState {
     /// Whether the timeline covers every watched queue, or was refused.
     private var hasWholeTimeline: Bool {
         timeline.error != nil
-            || (timeline.value != nil && watched.allSatisfy { id in recording.queues.contains { $0.id == id } })
+            || (timeline.value != nil && watched.allSatisfy { id in clusterLog.queues.contains { $0.id == id } })
     }
 
     /// Whether the leaders of all watched queues are known, or were refused.

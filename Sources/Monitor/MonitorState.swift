@@ -57,13 +57,11 @@ public struct MonitorState: Sendable {
     public var watched: [QueueID] = []
     /// The watched queues that the user added: no other queue takes their place.
     public var watchedByUser: Set<QueueID> = []
-    /// The recorded history of the cluster, from the endpoint's timeline or from polls.
-    @Indirect public var recording = FailoverRecording()
+    /// What is known of the cluster and of its past, from the endpoint's timeline or from the answers of its nodes.
+    @Indirect public var clusterLog = ClusterLog()
     /// What the last probe has measured, also after its end; nil if none was started.
     @Indirect public var probe: ProbeReading?
-    /// What the nodes have answered one by one. ``cluster`` draws the conclusions.
-    @Indirect public var evidence = NodeEvidence()
-    /// The newest of those answers, for recordings.
+    /// The newest answers of single nodes, for recordings.
     public var signals: [NodeSignal] = []
     /// When the counts in ``queues`` were last replaced by those from Prometheus, while the list itself hung.
     public var depthsReadAt: Duration?
@@ -107,6 +105,11 @@ public struct MonitorState: Sendable {
     /// Whether the endpoint records a timeline of its cluster itself.
     public var recordsTimeline: Bool { capabilities?.recordsTimeline == true }
 
+    /// Short for `clusterLog.cluster`.
+    public var cluster: Cluster { clusterLog.cluster }
+
+    /// The releases that the nodes run, sorted as texts; more than one during an upgrade.
+    public var releases: [String] { Set((nodes.value ?? []).compactMap(\.version)).sorted() }
 }
 
 /// Which part of a list is loaded.

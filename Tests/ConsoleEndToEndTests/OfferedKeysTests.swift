@@ -1,4 +1,5 @@
 import AMQPClient
+import Diagnosis
 import ManagementModel
 import Messages
 import MessagesModel
@@ -78,7 +79,7 @@ private struct Walk {
         try await visitClients(.connections)
         try await visitClients(.channels)
         try await visitClients(.consumers)
-        let node = try #require(headless.state.monitor.clusterNodes.last?.name)
+        let node = try #require(headless.state.monitor.cluster.nodes.last?.name)
         try await visit(.nodes, node)
         for action in actions(in: .panel(.failover)) {
             try await close()
@@ -271,9 +272,9 @@ private struct Walk {
                 try await endpoint.everyQueue(vhost: "/").contains { $0.exclusive == true } ? nil : true
             }
         case .faultMenu:
-            try await headless.wait(for: "a node that is down") { !$0.monitor.clusterNodes.allSatisfy(\.isServing) }
+            try await headless.wait(for: "a node that is down") { !$0.monitor.cluster.nodes.allSatisfy(\.isServing) }
         case .restartNode:
-            try await headless.wait(for: "all nodes") { $0.monitor.clusterNodes.allSatisfy(\.isServing) }
+            try await headless.wait(for: "all nodes") { $0.monitor.cluster.nodes.allSatisfy(\.isServing) }
         default: break
         }
     }

@@ -4,6 +4,7 @@ import Terminal
 import Testing
 
 @testable import Console
+@testable import Diagnosis
 @testable import Monitor
 
 /// A console on the cluster of ``FailoverFixture`` with queues that are led, followed and mirrored.
@@ -70,7 +71,7 @@ func links() throws {
     "a node's state has a word, in the list, in the header and in the sentence under it",
     arguments: [
         (FaultState.State.paused, "paused", "frozen: the other nodes"),
-        (.minority, "minority", "cannot reach a majority"),
+        (.minority, "minority", "in a minority: it has closed"),
         (.starting, "starting", "starting: it accepts clients"), (.crashed, "crashed", "crashed: its classic queues"),
     ])
 func states(state: FaultState.State, word: String, sentence: String) throws {
@@ -78,10 +79,11 @@ func states(state: FaultState.State, word: String, sentence: String) throws {
         monitor.faults.value?.nodes[0].state = state
         var timeline = ClusterTimeline(now: 60_000, wallClock: 0)
         timeline.events = [.init(at: 57_000, kind: .nodeDown, node: "warren1")]
-        monitor.recording.merge(timeline)
+        monitor.clusterLog.merge(timeline)
     }
     #expect(shown.lines[0].contains("nodes 2/3"))
-    #expect(shown.lines[0].contains("✖ warren1 \(state == .crashed ? "down" : word) 3.0s"))
+    #expect(
+        shown.lines[0].contains("\(state == .starting ? "▲" : "✖") warren1 \(state == .crashed ? "down" : word) 3.0s"))
     #expect(shown.lines[4].contains(word))
     #expect(shown.lines.contains { $0.contains("warren1: \(sentence)") })
 }
@@ -156,7 +158,7 @@ func removableMembers() throws {
     state = try console(panel: .queues)
     _ = state.press([Key](repeating: "j", count: row) + [.enter, "_"])
     var later = state.monitor
-    later.nodes.value?[2].running = false
+    later.clusterLog.cluster.nodes[2].state = .crashed
     _ = state.update(.monitor(later), at: state.now)
     #expect(!state.press([.tab, .tab, .enter]).contains { if case .perform = $0 { true } else { false } })
     #expect(state.status?.text == "remove member: warren1 must stay, too few other members are up")
@@ -170,7 +172,7 @@ func spreadLeaders() throws {
         return
     }
     let queues = FailoverFixture.infos
-    let reading = ClusterSnapshot(queues: queues, queueCount: queues.count, nodes: state.monitor.clusterNodes)
+    let reading = ClusterSnapshot(queues: queues, queueCount: queues.count, nodes: state.monitor.cluster.nodes)
     _ = state.update(.reread(ticket, .success(.rebalancing(reading))), at: state.now)
     let text = state.lines.joined(separator: "\n")
     #expect(text.contains("Spread leaders?"))
@@ -207,7 +209,7 @@ func unknownAlarms() throws {
     }
     let state = try Fixture.console(monitor: monitor, panel: .nodes)
     #expect(state.lines[0].contains("nodes 3/3") && state.lines[0].contains("alarms –"))
-    #expect(state.lines.contains { $0.contains("rabbit@mq-1: up; the broker reports no statistics.") })
+    #expect(state.lines.contains { $0.contains("rabbit@mq-1: up; the broker has reported no statistics.") })
 }
 
 @Test("on a broker that records nothing the panel shows leaders, how closely they are known, and no confirms")
@@ -228,8 +230,8 @@ func polledCluster() throws {
         let found = ClusterTimeline.Event(
             at: 64_000, notBefore: 62_900, kind: .leaderElected, node: "rabbit@mq-3", vhost: "/", queue: "invoices")
         timeline.events = [lost, found].filter { $0.at <= timeline.now }
-        next.recording.merge(timeline)
-        next.recording.precision = 1_000
+        next.clusterLog.merge(timeline)
+        next.clusterLog.precision = 1_000
         next.watched = ["invoices", "mail", "audit.tx"].map { QueueID(vhost: "/", name: $0) }
         _ = state.update(.monitor(next), at: next.time)
     }

@@ -10,6 +10,7 @@ struct Examiner {
     private var examinedAt: Seconds?
 
     mutating func examine(_ monitor: inout MonitorState) {
+        monitor.takeNodeStates()
         let now = monitor.time / .seconds(1)
         if let broker = monitor.capabilities { diagnosis.record(.broker(BrokerTraits(broker)), at: now) }
         diagnosis.record(.contact(failure: monitor.status.error?.message), at: now)
@@ -84,6 +85,16 @@ struct Examiner {
 }
 
 extension MonitorState {
+    /// Takes the states of the nodes from the faults or from the list, unless an observer has written the log.
+    mutating func takeNodeStates() {
+        guard !clusterLog.isPolled else { return }
+        if let faults = faults.value { return clusterLog.merge(faults) }
+        guard let listed = nodes.value else { return }
+        clusterLog.setStates(
+            listed.map { ($0.name, $0.running == false ? .down : $0.beingDrained == true ? .draining : .running) })
+        clusterLog.cluster.isSplit = listed.contains { !$0.partitions.isEmpty }
+    }
+
     /// The same state with the problems of its lists.
     var examined: MonitorState {
         var (monitor, examiner) = (self, Examiner())

@@ -2,6 +2,7 @@ import ManagementModel
 import Terminal
 
 @testable import Console
+@testable import Diagnosis
 @testable import Monitor
 
 /// An embedded cluster of three nodes. The user crashes warren2 at 10,000 ms.
@@ -97,11 +98,11 @@ enum FailoverFixture {
                     return node
                 }
                 monitor.faults = Sample(value: faults(isCrashed: now >= loss), sampledAt: time)
-                monitor.recording.merge(answer(now: min(now, 9_750)))
-                if now > 9_750 { monitor.recording.merge(answer(now: now)) }
+                monitor.clusterLog.merge(answer(now: min(now, 9_750)))
+                if now > 9_750 { monitor.clusterLog.merge(answer(now: now)) }
                 monitor.timeline = Sample(value: answer(now: now), sampledAt: time)
                 monitor.timeline.interval = .milliseconds(250)
-                monitor.watched = monitor.recording.queues.map(\.id)
+                monitor.watched = monitor.clusterLog.queues.map(\.id)
                 monitor.queues.value?.items.removeAll { $0.name == "reports" }
                 monitor.time = time
                 change(&monitor)
@@ -111,7 +112,7 @@ enum FailoverFixture {
     /// The state that a confirmation reads again, while all nodes run.
     static func cluster(_ state: ConsoleState) -> ClusterSnapshot {
         ClusterSnapshot(
-            queues: infos, queueCount: infos.count, nodes: state.monitor.clusterNodes,
+            queues: infos, queueCount: infos.count, nodes: state.monitor.cluster.nodes,
             links: faults(isCrashed: false).links)
     }
 
@@ -134,8 +135,8 @@ enum FailoverFixture {
         var examiner = Examiner()
         for time in stride(from: 9_500, through: now, by: 250) {
             var next = monitor(now: time, change)
-            next.recording = state.monitor.recording
-            if time > 9_500 { next.recording.merge(answer(now: time)) }
+            next.clusterLog = state.monitor.clusterLog
+            if time > 9_500 { next.clusterLog.merge(answer(now: time)) }
             change(&next)
             examiner.examine(&next)
             _ = state.update(.monitor(next), at: next.time)

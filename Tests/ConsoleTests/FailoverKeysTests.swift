@@ -3,6 +3,7 @@ import Terminal
 import Testing
 
 @testable import Console
+@testable import Diagnosis
 @testable import Monitor
 
 /// The monitor's state at a time, added to the console's recording.
@@ -10,10 +11,10 @@ private func answer(_ now: Double, _ state: ConsoleState, _ change: (inout Clust
     -> MonitorState
 {
     var next = FailoverFixture.monitor(now: now)
-    next.recording = state.monitor.recording
+    next.clusterLog = state.monitor.clusterLog
     var timeline = FailoverFixture.answer(now: now)
     change(&timeline)
-    next.recording.merge(timeline)
+    next.clusterLog.merge(timeline)
     return next
 }
 
@@ -70,7 +71,7 @@ func holding() throws {
     arguments: [(16_000.0, "6.10 s", "5.96 s"), (50_000, "40.1 s", "40.0 s")])
 func followsRestart(restart: Double, back: String, down: String) throws {
     var state = try FailoverFixture.console(now: 9_500)
-    state.monitor.recording = FailoverRecording()
+    state.monitor.clusterLog = ClusterLog()
     for now in [9_750, 12_000, restart - 500, restart + 3_000] { watch(&state, at: now, restart: restart) }
     let lines = state.picture()
     #expect(lines[0].contains("back after \(back)"))
@@ -357,7 +358,7 @@ func lossLineOfSeveral() throws {
     var next = state.monitor
     var timeline = FailoverFixture.answer(now: 10_250)
     timeline.events.append(FailoverFixture.event(3, .leaderLost, "warren2", queue: "invoices"))
-    next.recording.merge(timeline)
+    next.clusterLog.merge(timeline)
     _ = state.update(.monitor(next), at: next.time)
     #expect(state.lines[22] == " ! orders.eu and 1 more of the watched queues lost their leaders: press 7")
 }

@@ -3,6 +3,7 @@ import Terminal
 import Testing
 
 @testable import Console
+@testable import Diagnosis
 @testable import Monitor
 
 @Test("after a crash the panel shows who led, what was confirmed, what happened and what is still safe")
@@ -90,7 +91,7 @@ func notByColourAlone() throws {
 
 @Test("a screen without a cluster says what is missing instead of guessing")
 func nothingKnown() throws {
-    let state = try Fixture.console(panel: .failover)
+    let state = try Fixture.console(monitor: Fixture.monitor { $0.nodes.value = nil }, panel: .failover)
     let text = state.picture().joined(separator: "\n")
     #expect(text.contains("No data about the cluster yet."))
     #expect(text.contains("No data about the nodes yet."))
@@ -122,7 +123,7 @@ func bounds(least: Double, most: Double?, text: String) {
             .init(at: 20_000 - least + most, notBefore: 20_000, kind: .leaderElected, node: "b", vhost: "/", queue: "q")
         )
     }
-    var recording = FailoverRecording()
+    var recording = ClusterLog()
     recording.merge(timeline)
     let line = FailoverTimeline(recording, width: 20).queues[0]
     #expect(FailoverWords.leadership(line).0 == text)
@@ -135,7 +136,7 @@ func firstPoll() throws {
     var timeline = ClusterTimeline(now: 60_000, wallClock: 0)
     timeline.nodes = Fixture.nodes.map { .init(name: $0.name, state: $0.name == "rabbit@mq-2" ? .crashed : .running) }
     timeline.queues = [.init(vhost: "/", name: "mail", type: "classic", members: ["rabbit@mq-2"])]
-    monitor.recording.merge(timeline)
+    monitor.clusterLog.merge(timeline)
     monitor.watched = [QueueID(vhost: "/", name: "mail")]
     let lines = Snapshot(
         of: monitor.examined, settings: ConsoleSettings(themes: try ThemeLibrary(wanted: nil, environment: [:])),
@@ -156,8 +157,8 @@ func firstLookAlone() throws {
         .init(vhost: "/", name: "mail", type: "classic", members: ["rabbit@mq-2"]),
         .init(vhost: "/", name: "orders", type: "quorum", leader: names[0], members: names, online: names),
     ]
-    monitor.recording.merge(timeline, isPolled: true)
-    monitor.watched = monitor.recording.queues.map(\.id)
+    monitor.clusterLog.merge(timeline, isPolled: true)
+    monitor.watched = monitor.clusterLog.queues.map(\.id)
     let lines = Snapshot(
         of: monitor.examined, settings: ConsoleSettings(themes: try ThemeLibrary(wanted: nil, environment: [:])),
         size: Size(columns: 80, rows: 24), panel: .failover
@@ -174,8 +175,8 @@ func firstLookAlone() throws {
 func hugeTimes() throws {
     func console(_ answer: ClusterTimeline) throws -> ConsoleState {
         let monitor = FailoverFixture.monitor { monitor in
-            monitor.recording = FailoverRecording()
-            monitor.recording.merge(answer)
+            monitor.clusterLog = ClusterLog()
+            monitor.clusterLog.merge(answer)
         }
         return try Fixture.console(monitor: monitor, panel: .failover)
     }
@@ -188,7 +189,7 @@ func hugeTimes() throws {
     answer.queues[0].confirms = []
     answer.queues[0].leader = nil
     answer.events.append(FailoverFixture.event(1e300, .leaderLost, "warren2", queue: "orders.eu"))
-    #expect(try console(answer).lines.contains { $0.hasSuffix("over 0.0 s │") })
+    #expect(try console(answer).lines.contains { $0.hasSuffix("unknown │") })
 }
 
 @Test("a log index that no log reaches does not end the console")

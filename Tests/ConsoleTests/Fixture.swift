@@ -39,6 +39,7 @@ enum Fixture {
         monitor.overview.interval = .seconds(5)
         monitor.time = .seconds(60)
         change(&monitor)
+        monitor.takeNodeStates()
         return monitor
     }
 

@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Terminal
 import Testing
@@ -10,7 +11,7 @@ import Testing
 private struct PolledCluster {
     private var nodes: [NodeInfo]
     private var monitor = Fixture.monitor(queues: [])
-    private var log = LeadershipLog()
+    private var observer = ClusterObserver()
     private var now = Duration.seconds(60)
 
     init(nodes count: Int = 3) {
@@ -27,7 +28,7 @@ private struct PolledCluster {
     /// Polls the nodes, and with `leaders` the queue too.
     mutating func poll(leaders: Bool = true) {
         now += .seconds(1)
-        let poll = LeadershipLog.Poll(endedAt: now, after: .milliseconds(100))
+        let time = now / .milliseconds(1)
         var queue = Fixture.queue("orders", "quorum", ready: 0, unacked: 0, rates: (0, 0, 0), consumers: 1)
         let members = nodes.prefix(3)
         (queue.leader, queue.members, queue.online) = ("mq-1", members.map(\.name), members.map(\.name))
@@ -37,10 +38,14 @@ private struct PolledCluster {
             replica.state = node.running == false ? "noconnection" : node.beingDrained == true ? "noproc" : role
             return replica
         }
-        log.see(nodes, poll)
-        if leaders { log.see([QueueLeadership(queue, replicas: replicas)], asked: [queue.id], poll) }
-        (monitor.nodes.value, monitor.watched) = (nodes, [queue.id])
-        monitor.recording.merge(log.timeline(at: now, wallClock: 0, probe: nil), isPolled: true)
+        observer.advance(to: time, wallClock: 0)
+        for node in nodes {
+            let answer: Heartbeat = node.running == false ? .refused : .answers
+            observer.record(NodeSignal(node: node.name, from: time - 100, to: time, answer: .heartbeat(answer)))
+        }
+        observer.record(NodeSignal(node: "mq-1", from: time - 100, to: time, answer: .init(nodes)))
+        if leaders { observer.record([QueueLeadership(queue, replicas: replicas)], from: time - 100) }
+        (monitor.nodes.value, monitor.watched, monitor.clusterLog) = (nodes, [queue.id], observer.log)
     }
 
     func console(_ panel: PanelID = .failover) throws -> ConsoleState {
@@ -64,7 +69,8 @@ struct PolledClusterTests {
         cluster.poll(leaders: pollsLeaders)
         #expect(try cluster.word(of: "orders") == "up" && cluster.word(of: "mq-1") == "LEADER")
         cluster.stop(2)
-        cluster.poll(leaders: pollsLeaders)
+        // A node without a majority proves nothing by itself: the console must be refused twice.
+        for _ in 0..<3 { cluster.poll(leaders: pollsLeaders) }
         #expect(try cluster.word(of: "orders") == "minority" && cluster.word(of: "mq-1") != "LEADER")
         #expect(try cluster.console().flowingText.contains("orders leader lost; only 1 of 3 members up"))
     }
@@ -91,7 +97,7 @@ struct PolledClusterTests {
         cluster.stop(3)
         cluster.poll()
         text = try cluster.console().flowingText
-        #expect(text.contains("mq-3 stopped for maintenance between") && text.contains("▲ mq-3 stopped"))
+        #expect(text.contains("mq-3 was stopped between") && text.contains("▲ mq-3 stopped"))
         #expect(try cluster.word(of: "mq-3") == "stopped")
         let row = try #require(try cluster.console(.nodes).list.rows.last)
         #expect(row.words.hasPrefix("mq-3: stopped on purpose") && row.role == .warning)

@@ -1,3 +1,4 @@
+import Diagnosis
 import Foundation
 import ManagementModel
 import Monitor
@@ -126,10 +127,18 @@ private func watched() throws -> ConsoleState {
     @Test("the report begins with a summary, dates nothing before the first look, and names the time without an answer")
     func summary() throws {
         var state = try Fixture.console(monitor: Fixture.monitor({ $0.nodes.value?[1].running = false }, queues: []))
+        var observer = ClusterObserver()
         for step in 1...8 {
             var monitor = state.monitor
             monitor.time = .seconds(60 + 5 * step)
             monitor.status = (4...5).contains(step) ? .unreachable(.unreachable("mq", reason: "no route")) : .live
+            let time = monitor.time / .milliseconds(1)
+            observer.advance(to: time, wallClock: time / 1_000)
+            if monitor.status == .live {
+                observer.record(
+                    NodeSignal(node: "rabbit@mq-1", from: time, to: time, answer: .init(monitor.nodes.value ?? [])))
+            }
+            monitor.clusterLog = observer.log
             monitor.overview.sampledAt = monitor.time
             _ = state.update(.monitor(monitor), at: monitor.time)
         }
@@ -139,10 +148,11 @@ private func watched() throws -> ConsoleState {
         #expect(
             report.split(separator: "\n")[1...3] == [
                 "- RabbitMQ 3.10.8 was watched on 1970-01-01 from 00:01:05.0 to 00:01:40.0 UTC.",
-                "- rabbit@mq-2 was down from before 00:01:05.0 for at least 35.0 s, to the end. For 15.0 s, nothing was observed.",
+                "- rabbit@mq-2 was down from before 00:01:05.0 for over 10 s, later down for over 10 s, to the end. For 15.0 s, nothing was observed.",
                 "- At the end: rabbit@mq-2: down.",
             ])
-        #expect(report.contains("Anything from 00:01:15.0 to 00:01:30.0: no node answered the console."))
+        #expect(
+            report.contains("Anything from 00:01:15.0 to 00:01:30.0: no node answered, or the console did not run."))
     }
 
     @Test("events and the user's actions survive a restart, each with its broker; a demo begins without")

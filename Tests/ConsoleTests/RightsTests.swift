@@ -3,6 +3,7 @@ import Terminal
 import Testing
 
 @testable import Console
+@testable import Diagnosis
 @testable import Monitor
 
 /// A console for a user with few rights, with the answers that RabbitMQ 3.10 to 4.3 gives.
@@ -97,7 +98,7 @@ func failoverForRights() throws {
     let error = EndpointError.forbidden("the list of nodes", tagNeeded: "monitoring")
     let state = try console(.management, .failover) { monitor in
         monitor.nodes = Sample(error: error)
-        monitor.recording = FailoverRecording()
+        monitor.clusterLog = ClusterLog()
     }
     #expect(state.picture()[1].hasPrefix("│ this user may not use the list of nodes; it needs the tag 'monitoring'"))
     #expect(!state.render().text.contains("Nothing is known"))

@@ -3,6 +3,7 @@ import Terminal
 import Testing
 
 @testable import Console
+@testable import Diagnosis
 @testable import Monitor
 
 /// "Safe to stop" is a promise.

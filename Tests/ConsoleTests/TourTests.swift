@@ -41,6 +41,7 @@ private struct Tourist {
         }
         monitor.queues.value = Page(whole: [payments] + others)
         monitor.faults.value = FailoverFixture.faults(isCrashed: isCrashed)
+        monitor.takeNodeStates()
         (monitor.time, monitor.faults.sampledAt) = (max(state.now, monitor.time), max(state.now, monitor.time))
         _ = state.update(.monitor(monitor), at: monitor.time)
     }
@@ -176,6 +177,7 @@ struct TourTests {
         var tourist = try Tourist()
         var alone = tourist.state.monitor
         alone.faults.value?.nodes[0].state = .minority
+        alone.takeNodeStates()
         _ = tourist.state.update(.monitor(alone), at: alone.time)
         #expect(tourist.step == .declare)
         tourist.poll(deadLetters: 0, isCrashed: true)
@@ -191,6 +193,7 @@ struct TourTests {
         var moved = tourist.state.monitor
         moved.faults.value = nil
         for node in moved.nodes.value?.indices ?? 0..<0 { moved.nodes.value?[node].running = true }
+        moved.takeNodeStates()
         _ = tourist.state.update(.monitor(moved), at: moved.time)
         #expect(tourist.step == .restart)
     }

@@ -337,7 +337,8 @@ private let surroundings: [Situation] = [
         scene.queue("orders", more: ["state": "down", "node": "mq-2"])
     },
     Situation("a node cannot reach another", "critical partition mq-1", minutes: 1) { scene, _ in
-        scene.nodes = [NodeReport(Scene.node("mq-1"), state: .running, cutFrom: ["mq-2"])]
+        scene.nodes = [NodeReport(Scene.node("mq-1"), state: .running)]
+        scene.nodes[0].unreachable = ["mq-2"]
     },
     Situation(
         "an alarm blocks a publisher", "critical alarm mq-1", saying: "all publishers are blocked; waits for 1 confirm",

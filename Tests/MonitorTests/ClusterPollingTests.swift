@@ -2,6 +2,7 @@ import ManagementModel
 import Synchronization
 import Testing
 
+@testable import Diagnosis
 @testable import Monitor
 
 private let embedded: EndpointCapabilities = {
@@ -257,8 +258,8 @@ func silentWatched() {
     }
     let infos = [info("audit", rate: 60)] + (1...4).map { info("q\($0)", rate: 50) } + [info("mail", rate: 40)]
     let page = Page(whole: infos)
-    func recording(_ milliseconds: Int) -> FailoverRecording {
-        var recording = FailoverRecording()
+    func recording(_ milliseconds: Int) -> ClusterLog {
+        var recording = ClusterLog()
         var answer = ClusterTimeline(now: Double(milliseconds), wallClock: 0)
         answer.queues = ["audit", "q1"].map { name in
             ClusterTimeline.Queue(
@@ -338,6 +339,7 @@ func lag() {
             $0.timeline = ClusterTimeline(
                 now: 1_000, wallClock: 0, queues: [.init(vhost: "/", name: "orders", type: "quorum")])
             $0.faults = FaultState(nodes: [.init(name: "warren1", state: .paused)], links: [])
+            $0.timeline.nodes = [.init(name: "warren1", state: .paused)]
         }
         let (states, publish) = AsyncStream.makeStream(of: MonitorState.self)
         let client = PollingClient(
@@ -345,7 +347,7 @@ func lag() {
         ) { publish.yield($0) }
         let task = Task { await client.run() }
         defer { task.cancel() }
-        _ = await states.first { $0.recording.queues.first?.id == queue && $0.faults.value != nil }
+        _ = await states.first { $0.clusterLog.queues.first?.id == queue && $0.faults.value != nil }
         let told = endpoint.script.withLock { $0.watches }
         // The client must never send an empty watch list: that would stop the recording for another console.
         #expect(told == [[queue]])
@@ -356,7 +358,7 @@ func lag() {
             $0.watches = []
         }
         _ = await states.first { _ in endpoint.script.withLock { $0.watches.contains([queue]) } }
-        let node = await states.first { _ in true }?.clusterNodes.first
+        let node = await states.first { _ in true }?.cluster.nodes.first
         #expect(node == ClusterNode(name: "warren1", state: .paused))
         #expect((endpoint.script.withLock { $0.secondsAsked.last } ?? 30) < ClusterTimeline.secondsMax)
     }
@@ -380,14 +382,14 @@ func lag() {
         ) { publish.yield($0) }
         let task = Task { await client.run() }
         defer { task.cancel() }
-        _ = await states.first { $0.recording.queues.first?.id == queue }
+        _ = await states.first { $0.clusterLog.queues.first?.id == queue }
         endpoint.script.withLock {
             $0.watches.append([QueueID(vhost: "/", name: "mail")])
             $0.timeline.now = 2_000
             // The endpoint records the queue anew and has no confirms of it yet.
             $0.timeline.queues[0].confirms = []
         }
-        let recording = await states.first { $0.recording.now == 2_000 }?.recording
+        let recording = await states.first { $0.clusterLog.now == 2_000 }?.clusterLog
         #expect(recording?.queues.map(\.id) == [queue])
         #expect(recording?.queues.first?.track?.buckets == [3, 4])
         // The other console must not lose its queue either.
@@ -412,7 +414,7 @@ func lag() {
         /// Waits until the console shows these queues.
         func showing(_ numbers: [Int]) async {
             let queues = numbers.map { QueueID(vhost: "/", name: "q\($0)") }
-            _ = await states.first { $0.recording.queues.map(\.id) == queues }
+            _ = await states.first { $0.clusterLog.queues.map(\.id) == queues }
         }
         await showing(Array(10...19))
         // The user adds a queue, which takes the place of the last one.

@@ -1,5 +1,6 @@
 import ManagementModel
 
+@testable import Diagnosis
 @testable import Monitor
 
 /// A cluster of three nodes. warren2 crashes at 10,000 ms while publishers send to five queues.
@@ -64,8 +65,8 @@ enum FailoverFixture {
         return answer
     }
 
-    static func recording(now: Double = 17_000) -> FailoverRecording {
-        var recording = FailoverRecording()
+    static func recording(now: Double = 17_000) -> ClusterLog {
+        var recording = ClusterLog()
         recording.merge(answer(now: min(now, 9_750)))
         if now > 9_750 { recording.merge(answer(now: now)) }
         return recording

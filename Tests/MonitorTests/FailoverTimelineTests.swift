@@ -1,6 +1,7 @@
 import ManagementModel
 import Testing
 
+@testable import Diagnosis
 @testable import Monitor
 
 private typealias Fixture = FailoverFixture
@@ -9,7 +10,7 @@ private typealias Fixture = FailoverFixture
 private func outage(
     silent: ClosedRange<Double>?, every: Double = 10, now: Double = 12_000, from start: Double = 5_000
 ) -> Outage {
-    var recording = FailoverRecording()
+    var recording = ClusterLog()
     var answer = ClusterTimeline(now: now, wallClock: 0)
     answer.queues = [
         Fixture.confirms("q", "quorum", every: every, silent: silent, leader: nil, from: start, now: now)
@@ -43,7 +44,7 @@ func usualPauses() {
 @Test("an election that is shorter than the usual pause is an outage all the same")
 func shortElection() {
     let queue = Fixture.confirms("q", "quorum", every: 100, leader: "warren1", now: 12_000)
-    var (answer, recording) = (ClusterTimeline(now: 12_000, wallClock: 0, queues: [queue]), FailoverRecording())
+    var (answer, recording) = (ClusterTimeline(now: 12_000, wallClock: 0, queues: [queue]), ClusterLog())
     answer.events = [
         Fixture.event(0, .nodeDown, "warren2"), Fixture.event(2, .leaderLost, "warren2", queue: "q"),
         Fixture.event(23, .leaderElected, "warren1", queue: "q"),
@@ -58,7 +59,7 @@ func shortElection() {
 func quickerPublishers(isDemo: Bool) {
     var queue = Fixture.confirms("q", "quorum", silent: 10_000...10_079, leader: nil, now: 12_000)
     for bucket in 0..<350 where bucket % 10 != 0 { queue.confirms[bucket] = 0 }
-    var (answer, recording) = (ClusterTimeline(now: 12_000, wallClock: 0, queues: [queue]), FailoverRecording())
+    var (answer, recording) = (ClusterTimeline(now: 12_000, wallClock: 0, queues: [queue]), ClusterLog())
     answer.events = [Fixture.event(0, .nodeDown, "warren2")]
     answer.clients = isDemo ? .init(confirmed: 1, lost: 0, duplicated: 0) : nil
     recording.merge(answer)
@@ -74,7 +75,7 @@ func lateConfirms() {
 func nothingToMeasure() {
     #expect(outage(silent: 0...10_500) == .idle)
     #expect(outage(silent: nil, from: 10_100) == .notMeasured)
-    var recording = FailoverRecording()
+    var recording = ClusterLog()
     recording.merge(ClusterTimeline(now: 1, wallClock: 0, queues: [.init(vhost: "/", name: "q", type: "quorum")]))
     #expect(FailoverTimeline(recording, width: 10).queues[0].outage == .notMeasured)
 }
@@ -158,7 +159,7 @@ func isolate() {
         Fixture.event(0, .cut, "warren2", by: true), Fixture.event(1, .cut, "warren1", by: true, "link to warren2"),
         Fixture.event(320, .leaderLost, "warren1", queue: "q"), Fixture.event(700, .minority, "warren2"),
     ]
-    var recording = FailoverRecording()
+    var recording = ClusterLog()
     recording.merge(answer)
     let picture = FailoverTimeline(recording, width: 43)
     #expect(recording.losses.count == 1)
@@ -188,7 +189,7 @@ func lateReport() {
 
 @Test("a leader that is lost with no node down is a loss of its own")
 func leaderTransfer() {
-    var recording = FailoverRecording()
+    var recording = ClusterLog()
     recording.merge(
         ClusterTimeline(now: 10_500, wallClock: 0, events: [Fixture.event(0, .leaderLost, "warren2", queue: "q")]))
     #expect(recording.losses.first?.verb(.running) == "lost its leader")
@@ -200,7 +201,7 @@ func restart() {
     var answer = Fixture.answer(now: 10_900)
     answer.nodes[1].state = .running
     answer.events += [Fixture.event(300, .nodeUp, "warren2"), Fixture.event(600, .nodeServing, "warren2")]
-    recording = FailoverRecording()
+    recording = ClusterLog()
     recording.merge(Fixture.answer(now: 9_000))
     recording.merge(answer)
     let lane = FailoverTimeline(recording, width: 150).lanes[1]
@@ -210,7 +211,7 @@ func restart() {
 
 @Test("answers that overlap are one recording, and the newer one counts")
 func overlap() {
-    var parts = FailoverRecording()
+    var parts = ClusterLog()
     for now in stride(from: 6_000.0, through: 17_000, by: 250) {
         parts.merge(Fixture.answer(now: now, from: max(5_000, now - 2_000)))
     }
@@ -221,7 +222,7 @@ func overlap() {
 
 @Test("what was not recorded between two answers is not taken for silence")
 func hole() {
-    var recording = FailoverRecording()
+    var recording = ClusterLog()
     recording.merge(Fixture.answer(now: 9_990))
     recording.merge(Fixture.answer(now: 17_000, from: 10_500))
     let line = FailoverTimeline(recording, width: 43).queues[0]
@@ -231,7 +232,7 @@ func hole() {
 
 @Test("a recording is bounded, and a silence longer than it lasts on")
 func bounded() {
-    var recording = FailoverRecording()
+    var recording = ClusterLog()
     for now in stride(from: 9_000.0, through: 95_000, by: 5_000) {
         recording.merge(Fixture.answer(now: now, from: max(5_000, now - 6_000)))
     }
@@ -261,7 +262,7 @@ func follow() throws {
 func followForLong() {
     var kept = Fixture.recording(now: 12_000)
     var live = kept
-    let end = 12_000 + 3 * FailoverRecording.span
+    let end = 12_000 + 3 * ClusterLog.span
     for now in stride(from: 20_000, through: end, by: 8_000) {
         var answer = Fixture.answer(now: now, from: now - 9_000)
         answer.queues[2] = Fixture.confirms(
@@ -270,7 +271,7 @@ func followForLong() {
         live.merge(answer)
         kept.follow(live)
     }
-    #expect(kept.queues.allSatisfy { $0.track?.end ?? 0 < 12_000 + 2 * FailoverRecording.span })
+    #expect(kept.queues.allSatisfy { $0.track?.end ?? 0 < 12_000 + 2 * ClusterLog.span })
     #expect(FailoverTimeline(kept, width: 43).queues[2].outage == .ended(from: 9_990, to: end - 9_990))
 }
 
@@ -291,17 +292,18 @@ func stillSafe() {
         StillSafe(Fixture.recording(now: 9_000)).sentence
             == "Still safe: 3 of 3 is a majority. If one node fails, no replicated queue stops. mail is stored only on warren2."
     )
-    let cut = FaultState(nodes: [], links: [.init(between: ["warren1", "warren2"], isCut: true)])
+    var cut = Fixture.recording(now: 9_000)
+    cut.cluster.cutLinks = [.init(between: ["warren1", "warren2"], isCut: true)]
     #expect(
-        StillSafe(Fixture.recording(now: 9_000), links: cut.links).shortSentence
+        StillSafe(cut).shortSentence
             == "A link is cut: queues may stall. If a node fails, replicated queues may stop.")
     var several = StillSafe(Fixture.recording(now: 9_000))
     several.alone += [("invoices", "warren1"), ("audit", "warren3")]
     #expect(several.sentence.hasSuffix("mail, invoices and 1 more of the watched queues have no replica."))
-    var polled = FailoverRecording()
+    var polled = ClusterLog()
     polled.merge(Fixture.answer(), isPolled: true)
     #expect(StillSafe(polled).sentence.hasSuffix("; the probe has lost nothing."))
-    var recording = FailoverRecording()
+    var recording = ClusterLog()
     var answer = Fixture.answer()
     answer.nodes[0].state = .minority
     recording.merge(answer)
@@ -315,7 +317,7 @@ func stopsOfWatched() {
     timeline.queues = ["q1", "q2", "q3"].map {
         .init(vhost: "/", name: $0, type: "quorum", leader: "a", members: ["a", "b", "c"], online: ["a", "b"])
     }
-    var recording = FailoverRecording()
+    var recording = ClusterLog()
     recording.merge(timeline)
     #expect(
         StillSafe(recording).sentence
@@ -326,10 +328,10 @@ func stopsOfWatched() {
 @Test(
     "a link that was slowed down is not called lost",
     arguments: [
-        ("the link to b: slow", "has a slow link"), ("the link to b", "lost a link"), ("", "was cut off"),
+        (Fault.link("a", "b", .slow), "has a slow link"), (.link("a", "b", .cut), "lost a link"), (nil, "was cut off"),
     ])
-func linkWords(text: String, words: String) {
-    let loss = Loss(cause: .init(at: 10, kind: .cut, node: "a", isInjected: true, text: text))
+func linkWords(fault: Fault?, words: String) {
+    let loss = Loss(cause: .init(at: 10, kind: .cut, node: "a", fault: fault, isInjected: true))
     #expect(loss.verb(.running) == words)
 }
 

@@ -1,6 +1,7 @@
 import ManagementModel
 import Testing
 
+@testable import Diagnosis
 @testable import Monitor
 
 private let nodes = ["a", "b", "c"].map { ClusterNode(name: $0, state: .running) }

@@ -1,6 +1,7 @@
 import ManagementModel
 import Testing
 
+@testable import Diagnosis
 @testable import Monitor
 
 /// How answers and commands enter the state.
@@ -114,14 +115,14 @@ import Testing
             case .leadership:
                 asked = request.query.parameters as? [QueueID] ?? []
                 let seen = asked.compactMap { id in queues.first { $0.id == id }.map { QueueLeadership($0) } }
-                answer = ClusterPoll(queues: seen, nodes: nodes)
+                answer = seen
             default: continue
             }
             open += core.apply(.finished(request.id, .success(answer)), at: .zero).fetches
         }
         #expect(asked.count == 10 && asked.first?.name == "q11")
         #expect(core.state.watched == asked && core.state.leadershipRequestedFor == asked)
-        let report = FailoverReport(core.state.recording)
+        let report = FailoverReport(core.state.clusterLog)
         #expect(report.queues.first?.name == "q11" && report.queues.first?.leader == nil)
         #expect(report.queues.dropFirst().allSatisfy { $0.leader == "up" })
     }

@@ -1,6 +1,7 @@
 import ManagementModel
 import Testing
 
+@testable import Diagnosis
 @testable import Monitor
 
 /// What the monitor keeps when it moves to another address of a cluster without a timeline recorder.
@@ -33,7 +34,7 @@ import Testing
                 info.type = "quorum"
                 info.leader = leader
                 info.members = names
-                return ClusterPoll(queues: [QueueLeadership(info)], nodes: nodes)
+                return [QueueLeadership(info)]
             case .queues: return Page<QueueInfo>(whole: [])
             default: return nil
             }
@@ -74,10 +75,10 @@ import Testing
     @Test("a leader that dies with the node that was asked is a loss, seen through the next address")
     func leaderDies() throws {
         var core = core(Cluster())
-        #expect(core.state.endpoint == "a" && core.state.recording.losses.isEmpty)
+        #expect(core.state.endpoint == "a" && core.state.clusterLog.losses.isEmpty)
         look(&core, Cluster(leader: "rabbit3", down: "rabbit1", deadAddress: "a"), from: 13, to: 25)
         #expect(core.state.endpoint == "b")
-        let recording = core.state.recording
+        let recording = core.state.clusterLog
         #expect(Set(recording.events.map(\.kind)) == [.leaderLost, .leaderElected, .nodeDown])
         #expect(recording.losses.count == 1)
         // The loss may have happened at any time since the last look.
@@ -91,7 +92,7 @@ import Testing
         var core = core(Cluster())
         let other = ["hare1", "hare2", "hare3"]
         look(&core, Cluster(names: other, leader: "hare1", deadAddress: "a"), from: 13, to: 25)
-        #expect(core.state.recording.nodes.map(\.name) == other)
-        #expect(core.state.recording.losses.isEmpty)
+        #expect(core.state.clusterLog.nodes.map(\.name) == other)
+        #expect(core.state.clusterLog.losses.isEmpty)
     }
 }

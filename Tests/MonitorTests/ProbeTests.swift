@@ -3,6 +3,7 @@ import ManagementModel
 import Synchronization
 import Testing
 
+@testable import Diagnosis
 @testable import Monitor
 
 private let probeName = QueueID(vhost: "/", name: "warren.probe.x")
@@ -28,7 +29,7 @@ func probeIsWatched() {
     reading.hasEnded = true
     _ = core.apply(.probed(reading), at: .seconds(3))
     #expect(core.state.watched.isEmpty && core.state.probe == reading)
-    #expect(core.state.recording.clients == .init(confirmed: 40, lost: 1, duplicated: 0))
+    #expect(core.state.clusterLog.clients == .init(confirmed: 40, lost: 1, duplicated: 0))
 }
 
 /// A probe that has deleted its queue only when the test says so.

@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import MessagesModel
 import Monitor

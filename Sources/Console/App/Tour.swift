@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import MessagesModel
 import Monitor
@@ -79,13 +80,13 @@ struct Tour: Sendable {
 }
 
 extension MonitorState {
-    fileprivate var canLoseNode: Bool { injectsFaults && clusterNodes.count > 1 }
+    fileprivate var canLoseNode: Bool { injectsFaults && cluster.nodes.count > 1 }
 
     /// The faults are unknown for a moment after the monitor has turned to another node.
-    fileprivate var hasAllNodes: Bool { faults.value != nil && clusterNodes.allSatisfy(\.isServing) }
+    fileprivate var hasAllNodes: Bool { faults.value != nil && cluster.nodes.allSatisfy(\.isServing) }
 
     /// A node that is down or paused. A node that is unreachable for a moment does not concern the tour.
-    var deadNode: String? { clusterNodes.first { [.crashed, .paused, .down].contains($0.state) }?.name }
+    var deadNode: String? { cluster.nodes.first { [.crashed, .paused, .down].contains($0.state) }?.name }
 }
 
 extension ConsoleState {

@@ -73,7 +73,8 @@ extension ConsoleState {
     private var isCalm: Bool {
         let isIdle = now - max(inputAt, statusAt) > Self.settlingTime && dialog == nil && opening == nil
         let isLive = monitor.status == .live && !monitor.isPaused && past.shownTime == nil && playback == nil
-        return isIdle && isLive && ![.messages, .contexts, .events].contains(panel) && downNodes.isEmpty
+        return isIdle && isLive && ![.messages, .contexts, .events].contains(panel)
+            && monitor.cluster.nodes.allSatisfy(\.isServing)
             && !hasWork && gate.lock.openFor(at: now) == nil
             && bell?.hasWaiting != true
     }

@@ -72,10 +72,12 @@ extension Header {
         }
         if let user = broker?.user, !brevity.contains(.user) { pieces.append(Piece(text: user.name, role: .dim)) }
         pieces.append(Piece(text: "vhost:\(state.pageRequest.vhost ?? "all")", role: .text))
-        let nodes = monitor.clusterNodes
-        if !nodes.isEmpty {
-            let up = nodes.count(where: \.isServing)
-            pieces.append(Piece(text: "nodes \(up)/\(nodes.count)", role: up == nodes.count ? .text : .critical))
+        let nodes = monitor.cluster.nodes
+        if !nodes.isEmpty, monitor.cluster.hasAllNodes {
+            let up = monitor.cluster.servingCount
+            let role: ThemeRole =
+                nodes.contains(where: \.isAway) ? .critical : nodes.allSatisfy(\.isServing) ? .text : .warning
+            pieces.append(Piece(text: "nodes \(up)/\(nodes.count)", role: role))
         }
         if !brevity.contains(.addresses), let more = context == nil ? state.ownAMQPAddress : monitor.endpoint {
             pieces.append(Piece(text: more, role: .dim))
@@ -94,7 +96,7 @@ extension Header {
         if let first = ofNodes.first, let severity = ofNodes.map(\.severity).max() {
             let name = TextWidth.cutMiddle(state.nodeNames.fit(state.brief(first), 26), 26)
             let summary =
-                monitor.cluster.hasMajority || state.downNodes.isEmpty ? "\(ofNodes.count) alarms" : "no majority"
+                monitor.cluster.lacksMajority ? "no majority" : "\(ofNodes.count) alarms"
             pieces.append(Piece(text: "\(severity.sign) " + (ofNodes.count == 1 ? name : summary), role: severity.role))
         }
         pieces += verdict.counts { !$0.problem.kind.isOfCluster }.map {
@@ -165,7 +167,7 @@ extension ConsoleState {
     /// The problem of a node in few words: "memory rabbit@mq-1".
     fileprivate func brief(_ problem: Problem) -> String {
         let name = problem.subject.name
-        if problem.kind == .nodeDown, let node = monitor.clusterNodes.first(where: { $0.name == name }) {
+        if problem.kind == .nodeDown, let node = monitor.cluster.nodes.first(where: { $0.name == name }) {
             return brief(node)
         }
         let alarms = monitor.nodes.value?.first { $0.name == name }.map(NodeRows.alarms) ?? []

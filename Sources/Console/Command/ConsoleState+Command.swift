@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -7,7 +8,7 @@ extension ConsoleState {
     var commandCandidates: CommandCandidates {
         CommandCandidates(
             vhosts: vhosts, contexts: settings.contexts.map(\.name),
-            themes: settings.themes.themes.map(\.name), nodes: monitor.clusterNodes.map(\.name),
+            themes: settings.themes.themes.map(\.name), nodes: monitor.cluster.nodes.map(\.name),
             objects: Dictionary(uniqueKeysWithValues: PanelID.all.map { ($0, objects(in: $0).map(\.id.name)) }),
             hidden: hiddenPanels.map(\.name))
     }

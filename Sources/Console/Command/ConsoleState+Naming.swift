@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 
@@ -40,7 +41,7 @@ extension ConsoleState {
     /// The fault with full node names: the user may type only the beginning of a name if no other node has it.
     func completed(_ fault: Fault) -> Fault {
         func whole(_ name: String) -> String {
-            let names = monitor.clusterNodes.map(\.name)
+            let names = monitor.cluster.nodes.map(\.name)
             let found = names.filter { $0.hasPrefix(name) }
             return names.contains(name) || found.count != 1 ? name : found[0]
         }

@@ -1,3 +1,4 @@
+import Diagnosis
 import Monitor
 import Terminal
 
@@ -32,5 +33,5 @@ struct NodeNames: Hashable, Sendable {
 
 extension ConsoleState {
     /// The full and short names of the nodes.
-    var nodeNames: NodeNames { NodeNames(monitor.clusterNodes.map(\.name)) }
+    var nodeNames: NodeNames { NodeNames(monitor.cluster.nodes.map(\.name)) }
 }

@@ -1,3 +1,4 @@
+import Diagnosis
 import DrillModel
 import ManagementModel
 import Monitor
@@ -20,14 +21,14 @@ extension ConsoleState {
         guard let broker = monitor.capabilities,
             broker.product == .warren || broker.product == .rabbitMQ && broker.isAtLeast(4, 3)
         else { return nil }
-        let nodes = monitor.clusterNodes
+        let nodes = monitor.cluster.nodes
         if let name = monitor.overview.value?.node, monitor.endpoints.count == 1,
-            monitor.cluster[name]?.state == .cutOff
+            [.cutOff, .minority].contains(monitor.cluster[name]?.state)
         {
             return "\(name) is cut off from the majority; connect to another node"
         }
         let serving = nodes.count(where: \.isServing)
-        guard nodes.count > 1, serving <= nodes.count / 2 else { return nil }
+        guard nodes.count > 1, monitor.cluster.lacksMajority else { return nil }
         return "the cluster has no majority: \(serving) of \(nodes.count) nodes serve, \(nodes.count / 2 + 1) must"
     }
 

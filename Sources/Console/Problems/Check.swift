@@ -55,10 +55,9 @@ public struct Check {
                 throw EndpointError.notFound("vhost '\(vhost)'")
             }
             // While the broker waits for a node, nothing more will come.
-            if isOver, monitor.evidence.hasHangingLists || !monitor.problems.notChecked.contains(where: \.isInProgress)
-            {
-                break
-            }
+            let (cluster, isReading) = (monitor.cluster, monitor.problems.notChecked.contains(where: \.isInProgress))
+            guard isOver, monitor.capabilities != nil else { continue }
+            if cluster.hasHangingLists ? !cluster.isWaitingForUnknownNode : cluster.isDivided || !isReading { break }
         }
         guard monitor.capabilities != nil else { throw EndpointError.timedOut(monitor.endpoint, after: client.now) }
         monitor.time = client.now

@@ -19,6 +19,7 @@ private struct Report {
     let last: MonitorState
 
     private var moments: [Moment] { recording.past.moments }
+    private var log: ClusterLog { last.clusterLog }
 
     var text: String {
         let start = last.wallClock + moments[0].state.time / .seconds(1)
@@ -35,7 +36,9 @@ private struct Report {
             "# Incident on \(escaped(recording.broker))",
             ([scope] + summary(nodes, queues)).map { "- " + escaped($0) }.joined(separator: "\n"),
             "## Nodes",
-            table(["Node", "State", "From", "For"], nodes.map { [$0.node, $0.state, $0.from, $0.length] }),
+            table(
+                ["Node", "State", "From", "For", "Evidence"],
+                nodes.map { [$0.node, $0.state, $0.from, $0.length, $0.evidence] }),
             "## Queues", table(["Queue", "Failure", "Without a leader or node", "Without confirms"], queues),
             "## Messages", messages,
             "## Timeline", table(["Time", "Subject", "What happened"], timeline),
@@ -46,46 +49,54 @@ private struct Report {
 
     /// At most four lines, for a ticket.
     private func summary(_ nodes: [Absence], _ queues: [[String]]) -> [String] {
-        func listed(_ parts: [String], separator: String) -> String {
-            parts.prefix(3).joined(separator: parts.count == 2 && separator == ", " ? " and " : separator)
-                + (parts.count > 3 ? "\(separator)and \((parts.count - 3).grouped) more" : "")
+        func listed(_ parts: [String]) -> String {
+            parts.prefix(3).joined(separator: "; ") + (parts.count > 3 ? "; and \((parts.count - 3).grouped) more" : "")
         }
-        let absences = nodes.map { "\($0.node) was \($0.state) from \($0.from) for \($0.length)" }
+        // The moments in which a node passes from one state to another are left to the table.
+        let known = nodes.filter(\.isKnown)
+        let absences =
+            known.map(\.node).distinctNames.map { name in
+                let all = known.filter { $0.node == name }
+                let long = all.filter(\.isLong)
+                let shown = long.isEmpty ? [all[0]] : Array(long.prefix(3))
+                return "\(name) was \(shown[0].state) from \(shown[0].from) for \(shown[0].length)"
+                    + shown.dropFirst().map { ", later \($0.state) for \($0.length)" }.joined()
+            } + log.events.filter { $0.kind == .restarted }.map { "\($0.node) restarted at \(clock(logged: $0.at))" }
         let affected = queues.compactMap(\.first).distinctNames
-        let unseen = unobserved.reduce(Duration.zero) { $0 + ($1.upperBound - $1.lowerBound) }
+        let unseen = log.unobserved.reduce(0) { $0 + $1.least }
         let lasting = Verdict(last.problems).alarms.map { String($0.problem.sentence.dropLast()) }
+        let losses = [
+            log.clients.map {
+                "Of \($0.confirmed.counting("confirmed test message")), \($0.lost == 0 ? "none" : $0.lost.grouped) \($0.lost < 2 ? "was" : "were") lost."
+            },
+            restartedApart.map {
+                "\($0) restarted after it was cut off, so any message that only its mirrors had is lost."
+            },
+        ].compactMap { $0 }
         return [
-            (absences.isEmpty ? "No node was seen to fail" : listed(absences, separator: "; ")) + "."
-                + (unseen > .zero
-                    ? " For \(FailoverWords.span(unseen / .milliseconds(1))), nothing was observed." : ""),
+            (absences.isEmpty ? "No node was seen to fail" : listed(absences)) + "."
+                + (unseen > 0 ? " For \(FailoverWords.span(unseen)), nothing was observed." : ""),
             affected.isEmpty
                 ? nil
-                : "Of the watched queues, \(listed(affected, separator: ", ")) \(affected.count == 1 ? "was" : "were") affected.",
-            last.recording.clients.map {
-                "Of \($0.confirmed.counting("confirmed test message")), \($0.lost.grouped) \($0.lost == 1 ? "was" : "were") lost."
-            },
-            lasting.isEmpty ? nil : "At the end: \(listed(lasting, separator: "; ")).",
+                : "Of the watched queues, \(affected.listed) \(affected.count == 1 ? "was" : "were") affected.",
+            losses.isEmpty ? nil : losses.joined(separator: " "),
+            lasting.isEmpty ? nil : "At the end: \(listed(lasting)).",
         ].compactMap { $0 }
     }
 
-    /// The times in which no node answered the console.
-    private var unobserved: [ClosedRange<Duration>] {
-        var (spans, start): ([ClosedRange<Duration>], Duration?) = ([], nil)
-        for (place, moment) in moments.enumerated() {
-            let state = moment.state
-            let pulses = state.clusterNodes.map { state.cluster.heartbeat(of: $0.name)?.answer }
-            let isBlind =
-                !pulses.isEmpty && pulses.allSatisfy { $0 == .silent || $0 == .refused }
-                || state.status.error != nil && !pulses.contains(.answers)
-            if isBlind { start = start ?? moments[max(0, place - 1)].state.time }
-            guard !isBlind || place == moments.count - 1, let from = start.take(), from < state.time else { continue }
-            spans.append(from...state.time)
+    /// A node of RabbitMQ 3 that has restarted after a partition, by itself or not. It then takes the other side's data.
+    private var restartedApart: String? {
+        guard let broker = last.capabilities, broker.product == .rabbitMQ, broker.mirrorsQueues else { return nil }
+        return log.nodes.map(\.name).first { name in
+            let states = log.periods(ofNode: name).map(\.state)
+            return zip(states, states.dropFirst()).contains { $0 == .cutOff && $1 == .down }
         }
-        return spans
     }
 
     private func clock(_ seconds: Double) -> String { String(FailoverWords.clock(seconds, offset: offset).prefix(10)) }
     private func clock(_ time: Duration) -> String { clock(last.wallClock + time / .seconds(1)) }
+
+    private func clock(logged time: Double) -> String { clock(log.wallClock(at: time)) }
 
     private func escaped(_ text: String) -> String {
         text.visible.map { "\\|<[*`".contains($0) ? "\\\($0)" : String($0) }.joined()
@@ -97,52 +108,69 @@ private struct Report {
             .map { "| " + $0.joined(separator: " | ") + " |" }.joined(separator: "\n")
     }
 
-    /// A time in which a node did not run, in words.
+    /// A time in which a node or a link was not well, in words.
     private struct Absence {
-        let node, state, from, length: String
+        let node, state, from, length, evidence: String
+        let isKnown, isLong: Bool
     }
 
     private var nodes: [Absence] {
-        var spells: [(node: ClusterNode, from: Duration, to: Duration?)] = []
-        for moment in moments {
-            for node in moment.state.clusterNodes {
-                let open = spells.lastIndex { $0.node.name == node.name && $0.to == nil }
-                guard node.state != open.map({ spells[$0].node.state }) ?? .running else { continue }
-                let time = node.since.map(Duration.init(recorded:)) ?? moment.state.time
-                if let open { spells[open].to = time }
-                if node.state != .running { spells.append((node, time, nil)) }
-            }
+        let names = Set(log.nodes.map(\.name)).union(log.events.filter { $0.kind == .removed }.map(\.node))
+        let gaps = Set(log.unobserved.map(\.from))
+        // A start takes a moment, and a time that was not observed has a line of its own.
+        func isNotable(_ period: ClusterLog.Period) -> Bool {
+            if period.state == .unknown { return !gaps.contains(period.from) && period.least >= 5_000 }
+            return period.state != .starting || period.least >= 1_000
         }
-        // A node that thaws is apart from the others for a moment.
-        return spells.filter { $0.node.state != .starting || ($0.to ?? last.time) - $0.from >= .seconds(1) }.map {
-            node, from, to in
-            let length = FailoverWords.span(((to ?? last.time) - from) / .milliseconds(1))
-            let doubt = both(node.since, node.notBefore).map { $0 - $1 }.flatMap {
-                $0 > 3_000 ? ", and up to \(FailoverWords.span($0)) before" : nil
-            }
-            let wasSoAtFirst = node.since == nil && from == moments[0].state.time
+        let ofNodes = names.sorted().flatMap { name in log.periods(ofNode: name).filter(isNotable).map { (name, $0) } }
+        let ofLinks = log.linkPeriods.map {
+            ("The link " + ($0.begin.link ?? []).sorted().joined(separator: " – "), $0)
+        }
+        return (ofNodes + ofLinks).sorted { $0.1.from < $1.1.from }.map { name, period in
+            let isSlow = if case .link(_, _, .slow)? = period.begin.fault { true } else { false }
             return Absence(
-                node: node.name, state: node.state.rawValue, from: (wasSoAtFirst ? "before " : "") + clock(from),
-                length: (wasSoAtFirst ? "at least " : "") + length + (to == nil ? ", to the end" : "") + (doubt ?? ""))
+                node: name, state: period.state?.rawValue ?? (isSlow ? "slow" : "cut"), from: begin(of: period),
+                length: length(of: period), evidence: period.begin.isInjected ? "injected" : period.begin.text,
+                isKnown: period.state != .unknown, isLong: period.least >= 3_000)
         }
+    }
+
+    private func begin(of period: ClusterLog.Period) -> String {
+        let isVague = period.isBeginUnknown || period.state != .unknown && period.from - period.begin.earliest > 3_000
+        return (isVague ? "before " : "") + clock(logged: period.from)
+    }
+
+    private func length(of period: ClusterLog.Period) -> String {
+        let least = period.state == .unknown ? (period.end?.at ?? log.now) - period.from : period.least
+        let end = period.end == nil && log.now - period.until < 12_000 ? ", to the end" : ""
+        guard log.isPolled, period.state != .unknown else { return FailoverWords.span(least) + end }
+        guard least >= 100 || period.most != nil else { return "an unknown time" }
+        return FailoverWords.length(least: least, most: period.most) + end
     }
 
     /// What each failure did to each watched queue. A timeline keeps a minute of confirms, so each has its own state.
     private var queues: [[String]] {
-        let losses = last.recording.losses
+        guard !log.isPolled else {
+            let periods = log.queues.filter { !$0.id.name.hasPrefix(ProbeReading.prefix) }.flatMap { queue in
+                log.periods(of: queue).map { (queue.id.name, $0) }
+            }
+            return periods.sorted { $0.1.from < $1.1.from }.map { name, period in
+                [name, "\(begin(of: period)) on \(period.begin.node)", length(of: period), "not measured"]
+            }
+        }
+        let losses = last.clusterLog.losses
         return losses.enumerated().flatMap { number, loss -> [[String]] in
             let next = losses.dropFirst(number + 1).first?.earliest ?? .infinity
-            let until = last.recordsTimeline ? min(next, loss.at + 50_000) : next
+            let until = min(next, loss.at + 50_000)
             let place = max(
                 moments.lastIndex { $0.timeline.now < until } ?? 0,
                 moments.firstIndex { $0.timeline.now >= loss.at } ?? 0)
-            let timeline = FailoverTimeline(recording.past.state(at: place).recording, width: 1, loss: loss)
-            let failure = "\(clock(last.recording.wallClock(at: loss.at))) \(loss.cause.subject) \(loss.verb(nil))"
+            let timeline = FailoverTimeline(recording.past.state(at: place).clusterLog, width: 1, loss: loss)
+            let failure = "\(clock(last.clusterLog.wallClock(at: loss.at))) \(loss.cause.subject) \(loss.verb(nil))"
             // The outages of the probe's queues are measured, and stand with its messages.
             return timeline.queues.filter { !$0.id.name.hasPrefix(ProbeReading.prefix) }.filter {
                 $0.leaderlessTime != nil || $0.outage.gap != nil || $0.wasDown
-            }.map {
-                queue in
+            }.map { queue in
                 let down = FailoverWords.downTime(queue, precision: timeline.precision)
                 return [
                     queue.id.name, failure,
@@ -154,7 +182,7 @@ private struct Report {
     }
 
     private var messages: String {
-        guard let clients = last.recording.clients else { return "Not counted: no probe ran." }
+        guard let clients = last.clusterLog.clients else { return "Not counted: no probe ran." }
         let counts =
             "Of Warren's own messages \(Figures.exact(clients.confirmed)) were confirmed, \(Figures.exact(clients.lost)) "
             + "lost and \(Figures.exact(clients.duplicated)) delivered twice."
@@ -191,8 +219,8 @@ private struct Report {
             gaps.append("The leaders of \(Figures.exact(total - last.watched.count)) queues that were not watched.")
         }
         if last.areStatisticsOff { gaps.append("Rates and memory: the broker's statistics are off.") }
-        gaps += unobserved.map {
-            "Anything from \(clock($0.lowerBound)) to \(clock($0.upperBound)): no node answered the console."
+        gaps += log.unobserved.map {
+            "Anything from \(clock(logged: $0.from)) to \(clock(logged: $0.until)): no node answered, or the console did not run."
         }
         var since: Duration?
         for (place, moment) in moments.enumerated() {

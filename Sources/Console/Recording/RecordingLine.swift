@@ -65,9 +65,10 @@ struct RecordingLine: Codable {
     var wiring: Part<Wiring>?
     var faults: Part<FaultState>?
     var leadership: Part<[QueueLeadership]>?
-    var evidence: NodeEvidence?
-    /// The nodes with the conclusions from ``evidence``, for other programs. A replay does not read them.
     var cluster: [ClusterNode]?
+    /// The rest of what is known of the cluster.
+    var network: Cluster?
+    /// These two are for other programs. A replay does not read them.
     var sides: [[String]]?
     var signals: [NodeSignal]?
     var probe: ProbeReading?
@@ -97,13 +98,18 @@ struct RecordingEncoder {
         (line.exchanges, line.channels) = (changed { .init($0.exchanges) }, changed { .init($0.channels) })
         line.connections = changed { .init($0.connections.map(Self.withoutProperties)) }
         (line.wiring, line.faults) = (changed { .init($0[.wiring]) }, changed { .init($0.faults) })
-        (line.leadership, line.evidence) = (changed { .init($0.leadership) }, changed(\.evidence))
-        (line.cluster, line.sides) = (changed(\.clusterNodes), changed(\.cluster.sides))
+        line.leadership = changed { .init($0.leadership) }
+        line.network = changed { state in
+            var network = state.cluster
+            network.nodes = []
+            return network
+        }
+        (line.cluster, line.sides) = (changed(\.cluster.nodes), changed(\.cluster.sides))
         line.signals = state.signals.filter {
             old?.signals.contains($0) != true && $0.to >= old?.time.wholeMilliseconds ?? 0
         }
         (line.probe, line.depthsAt) = (changed(\.probe) ?? nil, state.depthsReadAt?.wholeMilliseconds)
-        (line.timeline, line.precision) = (moment.timeline, changed(\.recording.precision))
+        (line.timeline, line.precision) = (moment.timeline, changed(\.clusterLog.precision))
         addQueues(of: moment, to: &line)
         // The more problems there are, the less often their figures are written.
         let (count, revision) = (state.problems.open.count, state.problems.revision)
@@ -178,9 +184,12 @@ struct RecordingDecoder {
             line.problems
             ?? (hasProblems ? state.problems : ProblemLog(nodes: state.nodes.value ?? [], at: state.time / .seconds(1)))
         if let wiring = line.wiring { state[.wiring] = wiring.sample }
-        (state.evidence, state.probe) = (line.evidence ?? state.evidence, line.probe ?? state.probe)
+        state.probe = line.probe ?? state.probe
+        let nodes = line.cluster ?? state.cluster.nodes
+        state.clusterLog.cluster = line.network ?? state.cluster
+        state.clusterLog.cluster.nodes = nodes
         state.depthsReadAt = line.depthsAt.map(Duration.init(recorded:))
-        state.recording.precision = min(max(line.precision ?? state.recording.precision, 1), 1e6)
+        state.clusterLog.precision = min(max(line.precision ?? state.clusterLog.precision, 1), 1e6)
         state.watched = timeline.queues.map { QueueID(vhost: $0.vhost, name: $0.name) }
         (state.timeline.sampledAt, state.detail.error) = (state.time, .notRecorded)
         if let page = line.queues {

@@ -35,7 +35,7 @@ struct StateHistory: Sendable {
     /// The newest state, while further answers of the same refresh may join it.
     @Indirect private var open: MonitorState?
     /// The timeline at the last moment.
-    private var recording = FailoverRecording()
+    private var recording = ClusterLog()
     /// The queues at the last moment.
     private var lastQueues: [QueueInfo]?
     /// The time of the state on the screen; nil while the screen shows the present.
@@ -49,11 +49,11 @@ struct StateHistory: Sendable {
     /// the lists are old or a probe runs.
     mutating func record(_ state: MonitorState) {
         if shownTime != nil { present = state }
-        guard state.overview.sampledAt != nil || state.cluster.isAsked else { return }
+        guard state.overview.sampledAt != nil || !state.cluster.nodes.isEmpty else { return }
         let last = open ?? moments.last?.state
         let isChange =
-            last.map { $0.clusterNodes != state.clusterNodes || $0.status != state.status } == true
-            || state.recording.events.last != (open?.recording ?? recording).events.last
+            last.map { $0.cluster.nodes != state.cluster.nodes || $0.status != state.status } == true
+            || state.clusterLog.events.last != (open?.clusterLog ?? recording).events.last
         let isBusy = state.cluster.hasHangingLists || state.probe?.hasEnded == false
         if isChange || last?.overview.sampledAt != state.overview.sampledAt { close() }
         open = state
@@ -63,13 +63,13 @@ struct StateHistory: Sendable {
     /// Ends the newest moment.
     mutating func close() {
         guard var state = open.take() else { return }
-        let timeline = state.recording.excerpt(since: recording)
+        let timeline = state.clusterLog.excerpt(since: recording)
         let (items, earlier) = (state.queues.value?.items ?? [], moments.last?.queues ?? [])
         let queues = items == lastQueues ? earlier : QueueRecord.all(of: items, after: earlier)
         lastQueues = items
-        recording = state.recording
-        (state.history, state.recording, state.timeline.value) = (History(), FailoverRecording(), nil)
-        state.recording.precision = recording.precision
+        recording = state.clusterLog
+        (state.history, state.clusterLog, state.timeline.value) = (History(), ClusterLog(), nil)
+        (state.clusterLog.precision, state.clusterLog.cluster) = (recording.precision, recording.cluster)
         state.queues.value?.items = []
         // The page stays, so the counts of all other queues need not.
         state.counted?.counts.entries = []
@@ -111,7 +111,7 @@ struct StateHistory: Sendable {
     /// The whole state of a moment.
     func state(at place: Int) -> MonitorState {
         let start = moments[place].state.time - Self.chartTime
-        var (history, recording) = (History(), FailoverRecording())
+        var (history, recording) = (History(), ClusterLog())
         var events: [ClusterTimeline.Event] = []
         var state: MonitorState?
         for (index, moment) in moments[...place].enumerated() {
@@ -134,8 +134,8 @@ struct StateHistory: Sendable {
             state = next
         }
         var whole = state ?? moments[place].state
-        recording.precision = whole.recording.precision
-        (whole.history, whole.recording) = (history, recording)
+        (recording.precision, recording.cluster) = (whole.clusterLog.precision, whole.cluster)
+        (whole.history, whole.clusterLog) = (history, recording)
         return whole
     }
 

@@ -96,7 +96,7 @@ extension Double {
 
 extension [String] {
     /// "a", "a and b", "a, b and 3 more".
-    var listed: String {
+    package var listed: String {
         count > 2 ? "\(self[0]), \(self[1]) and \((count - 2).grouped) more" : joined(separator: " and ")
     }
 }

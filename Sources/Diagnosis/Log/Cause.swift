@@ -81,6 +81,8 @@ struct Finding {
     let cause: any Cause
     let lasted: Seconds
     let chart: (figure: Chart.Figure, timeline: Timeline<Int>)?
+    /// Nil if the times of the evidence tell.
+    var isBeginKnown: Bool?
 }
 
 extension Problem {

@@ -12,6 +12,10 @@ public enum Gap: Hashable, Sendable, Codable {
     case failed(Source, reason: String)
     /// The nodes are listed without their alarms.
     case alarmsUnknown
+    /// No recent answer tells the state of these nodes.
+    case nodesUnknown([String])
+    /// The broker waits for a node, and does not say for which.
+    case linksUnknown
     case statisticsOff
     /// The user has no permission in these virtual hosts.
     case closedVhosts([String])
@@ -37,7 +41,7 @@ public enum Gap: Hashable, Sendable, Codable {
     /// Whether the queues, the nodes or their alarms could not be read, without which there is no verdict.
     public var isEssential: Bool {
         switch self {
-        case .notRead, .failed(.queues, _), .failed(.nodes, _), .alarmsUnknown: true
+        case .notRead, .failed(.queues, _), .failed(.nodes, _), .alarmsUnknown, .nodesUnknown, .linksUnknown: true
         default: false
         }
     }
@@ -48,6 +52,8 @@ public enum Gap: Hashable, Sendable, Codable {
         case .notRead: "queues and clients"
         case .failed(let source, _): source.rawValue
         case .alarmsUnknown: "alarms"
+        case .nodesUnknown(let names): names.listed
+        case .linksUnknown: "the links between the nodes"
         case .statisticsOff: "consumers and losses"
         case .closedVhosts(let names): names.count == 1 ? "vhost \(names[0])" : names.count.counting("vhost")
         case .otherUsersClients: "clients of other users"
@@ -63,6 +69,8 @@ public enum Gap: Hashable, Sendable, Codable {
         case .notRead: "they have not been read yet"
         case .failed(_, let reason): reason
         case .alarmsUnknown: "the broker does not report them"
+        case .nodesUnknown: "no recent answer shows whether they run"
+        case .linksUnknown: "the broker waits for a node, and does not say for which"
         case .statisticsOff: "the broker's message statistics are switched off"
         case .closedVhosts: "the user has no permission there"
         case .directReplies: "before 4.2, RabbitMQ counts direct replies as unroutable too"
@@ -83,7 +91,7 @@ public enum Gap: Hashable, Sendable, Codable {
         case .observedBriefly(let queues, let seconds):
             queues[vhost].map { .observedBriefly([vhost: $0], seconds: seconds) }
         case .deliveriesNotCounted(let queues): queues[vhost].map { .deliveriesNotCounted([vhost: $0]) }
-        case .notRead, .failed, .alarmsUnknown, .statisticsOff, .otherUsersClients: self
+        case .notRead, .failed, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .otherUsersClients: self
         }
     }
 
@@ -92,11 +100,17 @@ public enum Gap: Hashable, Sendable, Codable {
         var gaps = Source.allCases.compactMap { source in
             observed.failures[source].map { Gap.failed(source, reason: $0) }
         }
+        let unknown = observed.nodes.filter { $0.state == .unknown }.map(\.name)
+        if !unknown.isEmpty { gaps.append(.nodesUnknown(unknown)) }
+        if observed.nodes.contains(where: { $0.isWaiting == true }) { gaps.append(.linksUnknown) }
         let needed = Source.allCases.filter { observed.isScreened || $0 != .settings }
         if needed.contains(where: { observed.readAt[$0] == nil && observed.failures[$0] == nil }) {
             return [.notRead] + gaps
         }
-        if observed.nodes.contains(where: { $0.state.isServing && $0.alarms == nil }) { gaps.append(.alarmsUnknown) }
+        if observed.failures[.nodes] == nil, observed.nodes.contains(where: { $0.state.isServing && $0.alarms == nil })
+        {
+            gaps.append(.alarmsUnknown)
+        }
         if !facts.hasCounters { gaps.append(.statisticsOff) }
         let closed = observed.vhosts.values.filter(\.info.isClosed).map(\.info.name).sorted()
         if !closed.isEmpty { gaps.append(.closedVhosts(closed)) }

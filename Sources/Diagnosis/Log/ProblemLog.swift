@@ -78,6 +78,11 @@ public struct ProblemLog: Sendable, Codable {
     /// readings nothing is known, so it lasts.
     private func hasEnded(_ problem: Problem, _ facts: Facts) -> Bool {
         let observed = facts.observed
+        if problem.subject.type == .node,
+            observed.nodes.contains(where: { $0.name == problem.subject.name && $0.state == .unknown })
+        {
+            return false
+        }
         if problem.kind.isOfCluster { return problem.kind == .brokerUnreachable || observed.contactFailure == nil }
         if problem.subject.type == .queue, observed.queues[problem.subject.id] == nil { return true }
         if problem.severity == .info { return true }
@@ -114,7 +119,7 @@ extension Problem {
         self.init(
             key: finding.key, severity: finding.severity, objects: finding.objects, cause: finding.cause,
             begin: old?.begin ?? begin,
-            isBeginKnown: old?.isBeginKnown
+            isBeginKnown: old?.isBeginKnown ?? finding.isBeginKnown
                 ?? (begin > min(knownFrom, facts.observed.startedAt ?? .infinity) + facts.lag),
             foundAt: old?.foundAt ?? facts.now, seenAt: facts.now,
             chart: finding.severity > .info ? finding.chart.flatMap(Chart.init) : nil)

@@ -67,7 +67,7 @@ struct Observations: Sendable {
         case .broker(let traits): broker = traits
         case .contact(let failure): contactFailure = failure
         case .failed(let source, let reason): failures[source] = reason
-        case .nodes(let list): (nodes, alarmed) = (list, [])
+        case .nodes(let list): (nodes, alarmed) = (list, list.contains { $0.alarms != nil } ? [] : alarmed)
         case .alarms(let list): alarmed = list
         case .overview(let overview):
             self.overview = overview

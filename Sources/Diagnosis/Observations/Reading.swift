@@ -113,11 +113,34 @@ public struct NodeReport: Hashable, Sendable, Codable {
     /// The nodes that it cannot reach, although they run.
     public var unreachable: [String]
 
-    /// `cutFrom` adds the links that are cut on purpose to the partitions that the node reports.
-    public init(_ node: NodeInfo, state: FaultState.State, since: Seconds? = nil, cutFrom: [String] = []) {
-        (name, self.state, self.since, unreachable) = (
-            node.name, state, since, (node.partitions + cutFrom).distinctNames
-        )
+    /// Whether ``since`` is within seconds of the change; nil like false.
+    var isSinceExact: Bool?
+    /// See ``ClusterNode/evidence`` and ``ClusterNode/seenFrom``.
+    var evidence, seenFrom: String?
+    /// See ``Cluster/isSplit`` and ``Cluster/isWaitingForUnknownNode``; nil like false.
+    var isSplit, isWaiting: Bool?
+
+    /// The nodes of a cluster, with their alarms from the list of nodes. `areDated`: the cluster has the diagnosis's clock.
+    public static func all(in cluster: Cluster, listed: [NodeInfo], areDated: Bool) -> [NodeReport] {
+        cluster.nodes.map { node in
+            var report = NodeReport(
+                listed.first { $0.name == node.name } ?? NodeInfo(name: node.name), state: node.state)
+            let cut = cluster.cutLinks.filter { $0.between.first == node.name }.compactMap(\.between.last)
+            report.unreachable = (report.unreachable + cut).distinctNames
+            if areDated, let since = node.since {
+                (report.since, report.isSinceExact) = (since / 1_000, node.notBefore.map { since - $0 < 10_000 })
+            }
+            (report.evidence, report.seenFrom) = (node.evidence.isEmpty ? nil : node.evidence, node.seenFrom)
+            (report.isSplit, report.isWaiting) = (
+                cluster.isSplit ? true : nil, cluster.isWaitingForUnknownNode ? true : nil
+            )
+            return report
+        }
+    }
+
+    /// A node with the alarms and partitions that it reports.
+    public init(_ node: NodeInfo, state: FaultState.State, since: Seconds? = nil) {
+        (name, self.state, self.since, unreachable) = (node.name, state, since, node.partitions)
         guard node.memAlarm != nil || node.memUsed != nil else { return }
         alarms = [("memory", node.memAlarm), ("disk", node.diskFreeAlarm)].filter { $0.1 == true }.map(\.0)
     }

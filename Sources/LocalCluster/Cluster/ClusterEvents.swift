@@ -14,10 +14,12 @@ final class ClusterEvents: Sendable {
 
     /// Records an event that happens now.
     func note(
-        _ kind: ClusterTimeline.Event.Kind, _ node: String, isInjected: Bool = false, text: String = ""
+        _ kind: ClusterTimeline.Event.Kind, _ node: String, fault: Fault? = nil, isInjected: Bool = false,
+        text: String = ""
     ) {
         let event = ClusterTimeline.Event(
-            at: Self.now.milliseconds, kind: kind, node: node, isInjected: isInjected, text: text)
+            at: Self.now.milliseconds, kind: kind, node: node, fault: fault, isInjected: isInjected || fault != nil,
+            text: text)
         events.withLock { events in
             if events.count == Self.maxCount { events.removeFirst() }
             events.append(event)

@@ -43,25 +43,26 @@ extension RunningCluster: FaultInjecting {
         switch fault {
         case .crash, .powerLoss:
             if phase == .dead { throw refuse("it is dead already; restart it") }
-            timeline.note(.nodeDown, node.name, isInjected: true, text: fault == .crash ? "crashed" : "lost its power")
+            timeline.note(
+                .nodeDown, node.name, fault: .node(node.name, fault),
+                text: fault == .crash ? "crashed" : "lost its power")
             if let error = await end(node, losesPower: fault == .powerLoss) { throw refuse(error.description) }
         case .pause:
             if phase == .dead { throw refuse("it is dead; restart it") }
             if phase == .paused { throw refuse("it is paused already") }
-            timeline.note(.nodeDown, node.name, isInjected: true, text: "paused")
+            timeline.note(.nodeDown, node.name, fault: .node(node.name, fault), text: "paused")
             await node.pause()
             changes.fire()
         case .resume:
             if phase != .paused { throw refuse(phase == .dead ? "it is dead; restart it" : "it is not paused") }
-            timeline.note(.nodeUp, node.name, isInjected: true, text: Self.goesOn)
+            timeline.note(.nodeUp, node.name, fault: .node(node.name, fault), text: "goes on")
             await node.resume()
         case .isolate:
             links.change({ $0.has(node.number) }, { $0.isCut = true })
-            // Without a text, the event means all links of the node.
-            timeline.note(.cut, node.name, isInjected: true)
+            timeline.note(.cut, node.name, fault: .node(node.name, fault))
         case .heal:
             links.change({ $0.has(node.number) }, { $0.mend() })
-            timeline.note(.healed, node.name, isInjected: true)
+            timeline.note(.healed, node.name, fault: .node(node.name, fault))
         case .restart:
             try await restart(node, refuse)
         }
@@ -70,7 +71,7 @@ extension RunningCluster: FaultInjecting {
     private func restart(_ node: ClusterNode, _ refuse: (String) -> EndpointError) async throws(EndpointError) {
         do {
             if node.state.phase != .dead {
-                timeline.note(.nodeDown, node.name, isInjected: true, text: "stopped")
+                timeline.note(.nodeDown, node.name, fault: .node(node.name, .restart), text: "stopped")
                 try await stop(node)
             }
             try await begin(node)
@@ -94,7 +95,7 @@ extension RunningCluster: FaultInjecting {
             }
         }
         let text = fault == .slow ? "the link to \(other.name): slow" : "the link to \(other.name)"
-        timeline.note(fault == .heal ? .healed : .cut, one.name, isInjected: true, text: text)
+        timeline.note(fault == .heal ? .healed : .cut, one.name, fault: .link(one.name, other.name, fault), text: text)
     }
 }
 

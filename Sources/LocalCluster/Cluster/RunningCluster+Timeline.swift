@@ -154,16 +154,13 @@ extension RunningCluster: TimelineRecording {
                     consequence.text = "404 until it returns"
                 case .nodeServing: break
                 // A resumed node serves at once, without an event `nodeServing`.
-                case .nodeUp where event.text == RunningCluster.goesOn: break
+                case .nodeUp where event.fault == .node(event.node, .resume): break
                 default: return nil
                 }
                 return consequence
             }
         }
     }
-
-    /// The text of the event when a paused node is resumed.
-    static let goesOn = "goes on"
 
     /// Nodes that report a lost leader within this time mean the same loss, milliseconds.
     private static let sameLossSpan = 5_000.0

@@ -95,9 +95,17 @@ public struct FaultState: Hashable, Sendable, Codable {
         case draining
         /// It was stopped on purpose: in order, or in maintenance mode.
         case stopped
+        /// It answers as a cluster of its own, as after a start with an empty data directory.
+        case stray
+        /// It is connected to the others, but its members of quorum queues do not run. It may be a stray one.
+        case degraded
+        /// No recent answer tells.
+        case unknown
 
-        /// Whether its queues without replicas work.
+        /// Whether its queues without replicas are known to work.
         public var isServing: Bool { self == .running || self == .draining }
+        /// Whether they are known not to. For some states neither is known.
+        public var isAway: Bool { !isServing && self != .degraded && self != .unknown }
     }
 
     /// A link between two nodes and its faults.

@@ -7,18 +7,20 @@ public protocol NodeAsking: Sendable {
     /// Asks one of ``neighbours``, or with nil the endpoint's own address, whether it serves. No login is sent.
     func heartbeat(of neighbour: String?) async -> Heartbeat
 
-    /// The members of a quorum queue as the endpoint's node reaches them. RabbitMQ waits 2 s for each silent member.
+    /// The members of a quorum queue as the endpoint's node reaches them. RabbitMQ 4.3 waits 2 s for each silent member, and
+    /// earlier releases 12 s.
     /// - Throws: ``EndpointError/notFound(_:)`` also if the broker has no such request (RabbitMQ before 3.13).
     func members(of queue: QueueID) async throws(EndpointError) -> [ReplicaStatus]
 
-    /// What the broker is and who the user is, without its overview. Its statistics and its size are not known.
-    /// - Throws: ``EndpointError/notFound(_:)`` if the broker has no `/api/version`, as RabbitMQ 3 and other products.
+    /// What the broker is and who the user is, without its overview. Its statistics and its size are not known. The
+    /// release is empty if the broker has no `/api/version`, as RabbitMQ 3.
     func identity() async throws(EndpointError) -> EndpointCapabilities
 
     /// Some quorum queues by the Prometheus port, for a console that has no list of queues; empty if none is found.
     func quorumQueues() async -> [QueueID]
 
-    /// The nodes with only their names and whether they run. RabbitMQ 4.3 answers after 10 s if one is silent.
+    /// The nodes with only their names and whether they run. RabbitMQ 4 answers after 10 s if one is silent.
+    /// RabbitMQ 3.13 answers after 5 s, and lists that one as running.
     func bareNodes() async throws(EndpointError) -> [NodeInfo]
 
     /// The Raft terms of the quorum queues on a node, from its Prometheus port. Nil if that gives none.

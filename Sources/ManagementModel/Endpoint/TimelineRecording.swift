@@ -78,6 +78,8 @@ public struct ClusterTimeline: Hashable, Sendable, Codable {
         public var start: Double
         /// Publishes confirmed to clients in each bucket of 10 ms, whichever node they publish through.
         public var confirms: [Int]
+        /// For a polled queue without a leader, when it was last seen to have none: it may have one by now. Otherwise nil.
+        public var leaderlessAt: Double?
 
         /// A queue with these confirms.
         public init(
@@ -130,6 +132,15 @@ public struct ClusterTimeline: Hashable, Sendable, Codable {
             /// A mirrored queue continues without a synchronised mirror that is down. Its publishes had waited for that
             /// mirror.
             case mirrorLost = "mirror_lost"
+            /// A console has found something in a state, or has lost sight of it. Without `notBefore`, it is not known since
+            /// when it has been so. Without a node, the console has lost sight of the whole cluster.
+            case observed
+            /// A node has become a member of the cluster, or is no longer one.
+            case joined, removed
+            /// The uptime of a node shows a restart that the console has not seen.
+            case restarted
+            /// The sides of a partition have stayed apart after the network came back.
+            case split
         }
 
         /// When it happened, milliseconds; for an event found by polling, when it was seen.
@@ -146,6 +157,10 @@ public struct ClusterTimeline: Hashable, Sendable, Codable {
         public var queue: String?
         /// The term, where it is about a leader.
         public var term: Int?
+        /// The state of the node after it, as a console has judged it.
+        public var state: FaultState.State?
+        /// The fault that it is: one that was injected, or a link that a console has found cut or healed.
+        public var fault: Fault?
         /// Whether a user caused it on purpose.
         public var isInjected: Bool
         /// The rest in words, such as "37 publishes wait"; may be empty.
@@ -154,7 +169,8 @@ public struct ClusterTimeline: Hashable, Sendable, Codable {
         /// An event at a time.
         public init(
             at: Double, notBefore: Double? = nil, kind: Kind, node: String, vhost: String? = nil, queue: String? = nil,
-            term: Int? = nil, isInjected: Bool = false, text: String = ""
+            term: Int? = nil, state: FaultState.State? = nil, fault: Fault? = nil, isInjected: Bool = false,
+            text: String = ""
         ) {
             self.at = at
             self.notBefore = notBefore
@@ -163,12 +179,14 @@ public struct ClusterTimeline: Hashable, Sendable, Codable {
             self.vhost = vhost
             self.queue = queue
             self.term = term
+            self.state = state
+            self.fault = fault
             self.isInjected = isInjected
             self.text = text
         }
 
         enum CodingKeys: String, CodingKey {
-            case at, kind, node, vhost, queue, term, text
+            case at, kind, node, vhost, queue, term, state, fault, text
             case isInjected = "injected"
             case notBefore = "not_before"
         }

@@ -43,6 +43,9 @@ public struct NodeInfo: Hashable, Sendable, Codable {
     public var beingDrained: Bool?
     /// The RabbitMQ release that it runs, such as "4.2.5"; nil for a node that is down, and for other brokers.
     public var version: String?
+    /// For each node that it is connected to, whether it has received anything from there between its last two samples
+    /// (`cluster_links`). Nil without statistics. It is read, and not written.
+    public var peerTraffic: [String: Bool]?
 
     /// A node of which only the name is known.
     public init(name: String) {
@@ -69,6 +72,16 @@ public struct NodeInfo: Hashable, Sendable, Codable {
     }
 
     private struct Application: Decodable { let name, version: String }
+    private struct Link: Decodable {
+        struct Statistics: Decodable {
+            let received: RateDetails?
+
+            enum CodingKeys: String, CodingKey { case received = "recv_bytes_details" }
+        }
+
+        let name: String
+        let stats: Statistics
+    }
 
     /// - Throws: Unless the JSON is an object with the name.
     public init(from decoder: any Decoder) throws {
@@ -95,10 +108,14 @@ public struct NodeInfo: Hashable, Sendable, Codable {
         partitions = container.lenient(.partitions) ?? []
         beingDrained = container.lenient(.beingDrained)
         version = container.text(.version)
+        let others = try decoder.container(keyedBy: FieldName.self)
+        let links: [Link]? = others.lenient(FieldName("cluster_links"))
+        peerTraffic = links.map {
+            Dictionary($0.compactMap { link in link.stats.received.map { (link.name, $0.rate ?? 0 > 0) } }) { $1 }
+        }
         // RabbitMQ 3 has its release only in the list of Erlang applications.
         guard version == nil else { return }
-        let applications: [Application]? = try decoder.container(keyedBy: FieldName.self).lenient(
-            FieldName("applications"))
+        let applications: [Application]? = others.lenient(FieldName("applications"))
         version = applications?.first { $0.name == "rabbit" }?.version
     }
 }

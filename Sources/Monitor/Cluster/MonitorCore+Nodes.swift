@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 
 /// Asking the nodes one by one, and what follows from their answers.
@@ -5,139 +6,120 @@ extension MonitorCore {
     /// After a partition or a freeze the old and the new leader both report a queue for up to two minutes, and RabbitMQ
     /// 4.3.6 adds them up.
     private static let recountTime = Duration.seconds(150)
-    /// A node that a report misses is judged within this time.
-    private static let judgingTime = 5_000.0
     private static let maxSignals = 128
-    /// If the first overview takes longer, a node may be silent.
-    private static let firstLookDelay = Duration.milliseconds(500)
+    /// If a list of nodes or the first overview takes longer, a node may be silent.
+    private static let lateAfter = Duration.milliseconds(500)
 
-    /// Warren's own nodes share a process, and record their timeline themselves.
-    var asksNodes: Bool {
-        mayAskNodes && poller.lastCapabilities?.product == .rabbitMQ && state.nodes.value?.count ?? 0 > 1
+    /// Warren's own nodes share a process, and record their timeline themselves. A single node at the first of several
+    /// addresses may be a stray one.
+    private var asksNodes: Bool {
+        guard mayAskNodes, poller.lastCapabilities?.product == .rabbitMQ else { return false }
+        return observer.cluster.nodes.count > 1 || poller.endpointCount > 1 || !replicatedQueues.isEmpty
     }
 
-    /// The watched quorum queues whose members the nodes can be asked for.
-    var witnesses: [QueueID] {
-        guard asksNodes, poller.lastCapabilities?.changesReplicas == true, !areMembersUnknown else { return [] }
-        return poller.watched.filter { id in
-            leadershipLog[id].map { $0.type == "quorum" && $0.members.count > 1 } == true
-        }
+    /// The watched quorum queues with several members, as they are known now.
+    private var replicatedQueues: [QueueLeadership] {
+        guard poller.lastCapabilities?.changesReplicas == true else { return [] }
+        return observer.leaderships.filter { $0.type == "quorum" && $0.members.count > 1 }
     }
 
     /// Whether the screen or a recording needs a state each second, although no list arrives.
     var showsEachSecond: Bool { poller.care.holdsLists || poller.isVisible(.timeline) }
 
+    /// Before each event. While the console is paused, its log stands still too.
+    mutating func advanceObserver(to now: Duration) {
+        guard !poller.isPaused || poller.awaitsAnswer else { return }
+        observer.pace = observer.isAsked ? 0 : poller.effectiveInterval(.nodes) / .milliseconds(1)
+        observer.advance(to: now / .milliseconds(1), wallClock: state.wallClock + now / .seconds(1))
+    }
+
     /// After each event: tells the poller what the cluster can bear, and asks the nodes.
     mutating func followNodes(at now: Duration) -> [Poller.Action] {
-        let first = lookFirst(at: now)
-        guard asksNodes else { return first }
-        let (evidence, queues, endpoint) = (state.evidence, witnesses, poller.endpoint)
-        if evidence.hasHangingLists { recountUntil = now + Self.recountTime }
-        var actions = poller.take(
-            Poller.Care(
-                holdsLists: evidence.hasHangingLists, recounts: now < recountUntil, hasLeaders: !queues.isEmpty),
-            endpoint: nodeWatch.betterEndpoint(than: endpoint, evidence), at: now)
-        guard !poller.isPaused, !poller.isResting, first.isEmpty else { return actions + first }
+        guard mayAskNodes, !poller.isResting else { return [] }
+        // While a node is silent, the first overview does not come. Then other requests must tell which node that is.
+        let awaited: Resource = poller.capabilities == nil ? .capabilities : .nodes
+        let lateAt = poller[awaited].inFlight == nil ? nil : poller[awaited].startedAt.map { $0 + Self.lateAfter }
+        let isLate = lateAt.map { $0 <= now } == true
+        let isFirstLook = state.overview.value == nil && (isLate && poller.lastCapabilities == nil || poller.isAssuming)
+        observer.isAsked = isFirstLook || asksNodes
+        let wake = lateAt.flatMap { isLate ? nil : $0 }
+        guard observer.isAsked else { return wake.map { [.wakeNodes(at: $0)] } ?? [] }
+        let (cluster, queues) = (observer.cluster, replicatedQueues)
+        if isFirstLook, cluster.hasHangingLists, !poller.isAssuming, let identity { poller.assume(identity) }
+        if cluster.hasHangingLists { recountUntil = now + Self.recountTime }
+        let care = Poller.Care(
+            holdsLists: poller.lastCapabilities != nil && (cluster.hasHangingLists || cluster.isDivided),
+            recounts: now < recountUntil, hasLeaders: !queues.isEmpty && nodeWatch.getsMembers)
+        let actions = poller.take(care, endpoint: nodeWatch.betterEndpoint(than: poller.endpoint, cluster), at: now)
+        guard !poller.isPaused else { return actions }
         let situation = NodeWatch.Situation(
-            evidence: evidence, queues: queues, leaderless: queues.filter { leadershipLog[$0]?.leader == nil },
-            endpoint: poller.endpoint)
-        let (questions, wake) = nodeWatch.plan(situation, at: now)
-        actions += questions.map(Poller.Action.ask)
-        return actions + [.wakeNodes(at: wake)]
-    }
-
-    /// While a node is silent, the first overview does not come. Then other requests must tell which node that is.
-    private mutating func lookFirst(at now: Duration) -> [Poller.Action] {
-        guard mayAskNodes, state.overview.value == nil, !poller.isResting else { return [] }
-        guard poller.isAssuming || poller.capabilities == nil && poller[.capabilities].inFlight != nil else {
-            return []
-        }
-        if !poller.isAssuming, let due = poller[.capabilities].startedAt.map({ $0 + Self.firstLookDelay }), now < due {
-            return [.wakeNodes(at: due)]
-        }
-        let (questions, wake) = nodeWatch.planFirstLook(at: now)
-        return questions.map(Poller.Action.ask) + [.wakeNodes(at: wake)]
-    }
-
-    private mutating func hear(
-        first report: NodeSignal.Answer, of broker: EndpointCapabilities, _ poll: LeadershipLog.Poll, at now: Duration
-    ) {
-        guard state.overview.value == nil, report.hasMiss || poller.isAssuming else { return }
-        // A node that has ended is known at once, so a list that has waited has waited for a silent one.
-        let isList = if case .list = report { true } else { false }
-        let hasWaited = poll.to - poll.from > 3_000
-        let reaches = report.reaches.mapValues { isList && hasWaited && $0 == .gone ? .silent : $0 }
-        guard reaches.values.contains(.silent) || poller.isAssuming else { return }
-        see(.members(reaches), from: "", poll, at: now)
-        guard state.evidence.hasHangingLists, !poller.isAssuming else { return }
-        poller.assume(broker)
-        state.nodes.value = state.evidence.nodes.keys.sorted().map(NodeInfo.init(name:))
+            cluster: cluster, changedAt: observer.changedAt.map(Duration.milliseconds), queues: queues.map(\.id),
+            leaderless: queues.filter { $0.leader == nil }.map(\.id), endpoint: poller.endpoint, isListLate: isLate,
+            isFirstLook: isFirstLook, needsIdentity: isFirstLook && identity == nil)
+        let (questions, next) = nodeWatch.plan(situation, at: now)
+        return actions + questions.map(Poller.Action.ask) + [.wakeNodes(at: min(next, wake ?? next))]
     }
 
     mutating func hear(_ question: NodeWatch.Question, _ answer: NodeWatch.Answer, at now: Duration) {
-        let poll = LeadershipLog.Poll(endedAt: now, after: now - nodeWatch.finish(question, answer, at: now))
+        let from = nodeWatch.finish(question, answer, at: now) / .milliseconds(1)
         switch answer {
-        case .site(let node, _): see(node, at: question.endpoint)
+        case .site(let node, _): identify(node, at: question.endpoint)
+        case .identity(let broker): identity = broker
         case .heartbeat(let heartbeat):
-            if let node = nodeWatch.node(of: question) { see(.heartbeat(heartbeat), from: node, poll, at: now) }
+            if let node = nodeWatch.node(of: question) { record(.heartbeat(heartbeat), by: node, from: from, at: now) }
+        case .nodes(let nodes):
+            let missed = nodes.filter { $0.running == false }.map(\.name)
+            record(NodeSignal.Answer(nodes), by: node(at: question.endpoint, missing: missed), from: from, at: now)
         case .members(let members):
-            // No node misses itself, so another one has answered.
-            let own = members.first { $0.node == nodeWatch.node(at: question.endpoint) }
-            if let own, NodeSignal.Reach(own).isMiss { see(nil, at: question.endpoint) }
-            let observer = nodeWatch.node(at: question.endpoint) ?? ""
-            let isBelieved = see(NodeSignal.Answer(members), from: observer, poll, at: now)
+            let missed = members.filter { NodeSignal.Reach($0).isMiss }.map(\.node)
+            record(NodeSignal.Answer(members), by: node(at: question.endpoint, missing: missed), from: from, at: now)
             membersReadAt = now
-            guard let id = question.queue, isBelieved, isSettled(members, by: observer, at: poll.to) else { return }
-            record(at: now) { $0.see(members, of: id, poll) }
-        case .firstLook(let broker, let report): hear(first: report, of: broker, poll, at: now)
-        case .terms(let terms): leadershipLog.see(terms: terms, poll)
+            if let id = question.queue { observer.record(members, of: id, from: from) }
+        case .terms(let terms): observer.record(terms: terms, from: from)
         case .depths(let entries): keep(depths: entries, at: now)
-        case .failed(.notFound?):
-            guard let id = question.queue else { return }
-            let watched = leadershipLog.leaderships.map(\.id)
-            record(at: now) { $0.see([], asked: [id], among: watched, poll) }
-        // RabbitMQ 3.13.7 and 4.2.5 answer so while the node of a member is away.
-        case .failed(.server(500, _)?) where question.kind == .members: areMembersUnknown = true
-        case .failed: break
+        case .failed(.server(500, _)?) where question.kind == .members:
+            record(.members([:]), by: nodeWatch.node(at: question.endpoint) ?? "", from: from, at: now)
+        case .failed(let error): if error?.isUnanswered == false { observer.hear() }
         }
     }
 
     /// Notes which node has answered at an endpoint.
-    mutating func see(_ node: String?, at endpoint: Int) {
-        if let mistaken = nodeWatch.see(node, at: endpoint) { state.evidence.forget(mistaken) }
+    mutating func identify(_ node: String?, at endpoint: Int) {
+        if let mistaken = nodeWatch.identify(node, at: endpoint) { observer.forget(mistaken) }
     }
 
-    /// Returns false for an answer that the other nodes contradict.
-    @discardableResult
-    mutating func see(_ answer: NodeSignal.Answer, from node: String, _ poll: LeadershipLog.Poll, at now: Duration)
-        -> Bool
-    {
-        let signal = NodeSignal(node: node, from: poll.from.rounded(), to: poll.to.rounded(), answer: answer)
-        let before = state.evidence.nodes
+    /// The node that has answered at an endpoint; empty if that is not known. No node misses itself.
+    private mutating func node(at endpoint: Int, missing missed: [String]) -> String {
+        if let node = nodeWatch.node(at: endpoint), missed.contains(node) { identify(nil, at: endpoint) }
+        return nodeWatch.node(at: endpoint) ?? ""
+    }
+
+    /// Takes the poller's list of nodes.
+    mutating func record(list: NodeSignal.Answer, at now: Duration) {
+        guard case .list(let listed, _, _) = list, !poller.recordsTimeline else { return }
+        guard mayAskNodes, poller.lastCapabilities?.product == .rabbitMQ, listed.count > 1 || asksNodes else {
+            // There is no other witness, so this one counts, however slow it is.
+            let node = state.overview.value?.node ?? state.endpoint
+            return record(
+                list, by: node, from: max(askedAt(.nodes, answeredAt: now), now / .milliseconds(1) - 3_000), at: now)
+        }
+        // With its statistics, a list may also be slow because the broker is busy.
+        guard poller[.nodes].replyTime < .seconds(3) else { return }
+        let node = node(at: poller.endpoint, missing: listed.filter(\.value.isMiss).map(\.key))
+        record(list, by: node, from: askedAt(.nodes, answeredAt: now), at: now)
+    }
+
+    private mutating func record(_ answer: NodeSignal.Answer, by node: String, from: Double, at now: Duration) {
+        let signal = NodeSignal(node: node, from: from, to: now / .milliseconds(1), answer: answer)
+        let before = observer.cluster.nodes
         state.signals = state.signals.suffix(Self.maxSignals - 1) + [signal]
-        let isBelieved = state.evidence.see(signal)
-        guard state.evidence.nodes != before || state.evidence.hasHangingLists else { return isBelieved }
-        watchAffectedQueues()
-        let nodes = state.clusterNodes
-        record(at: now) { $0.see(judged: nodes, poll) }
-        return isBelieved
-    }
-
-    /// Whether a report tells who leads. That of a node on the small side does not. One that misses a node waits until
-    /// that node is judged, so that the cause comes before its effect.
-    private func isSettled(_ members: [ReplicaStatus], by observer: String, at now: Double) -> Bool {
-        let evidence = state.evidence
-        return evidence.nodes[observer]?.state != .cutOff
-            && !members.contains { member in
-                guard evidence.nodes[member.node]?.state == .running, let view = evidence.views[observer]?[member.node]
-                else { return false }
-                return view.isMiss && now - view.since < Self.judgingTime
-            }
+        observer.record(signal)
+        if observer.cluster.nodes != before { watchAffectedQueues() }
     }
 
     /// Puts new counts into the old rows.
     private mutating func keep(depths entries: [QueueCounts.Entry], at now: Duration) {
-        guard state.evidence.hasHangingLists, var page = state.queues.value else { return }
+        guard observer.cluster.hasHangingLists, var page = state.queues.value else { return }
         let counts = Dictionary(entries.filter { $0.ready != nil }.map { ($0.id, $0) }) { $1 }
         for place in page.items.indices {
             if let entry = counts[page.items[place].id] { page.items[place].setCounts(from: entry) }

@@ -1,12 +1,14 @@
+import Diagnosis
 import ManagementModel
 
 /// Decides which node to ask what, and when. A pure state machine beside the ``Poller``, whose limits do not count here.
 ///
 /// - Every node gets a heartbeat each second: at its own URL, or else at the address that its listener gives.
-/// - In calm, one node a second is asked for the members of one quorum queue. It is the only question with a login.
-/// - After a change, or while such an answer is late, every node is asked, and Raft's terms show the elections.
-/// - One question of each kind to each node is in flight at most. Behind a load balancer a late question about members may
-///   have gone to the silent node itself, so another one follows each second.
+/// - In calm, one node a second is asked for the members of one quorum queue. Without such a queue, each node is asked for
+///   its list of nodes every 5 s.
+/// - After a change, or while an answer is late, every node is asked for both, and Raft's terms show the elections.
+/// - One question of each kind to each node is in flight at most. Where it is not known who answers, a late question may
+///   have gone to the silent node itself, so others follow.
 struct NodeWatch: Sendable {
     /// One question, to the endpoint with this index.
     struct Question: Hashable, Sendable {
@@ -14,12 +16,14 @@ struct NodeWatch: Sendable {
             /// Which node is behind the endpoint.
             case site
             case heartbeat(neighbour: String?)
+            /// What the broker is, for a console that has had no overview yet.
+            case identity
+            /// The members of `queue`, or else of any quorum queue.
             case members
+            /// The list of nodes without its statistics.
+            case nodes
             case terms(node: String)
             case depths
-            /// The two questions of a console that has had no overview yet: for the members of any quorum queue, and for
-            /// the nodes without their statistics.
-            case firstMembers, firstNodes
         }
 
         let kind: Kind
@@ -36,19 +40,27 @@ struct NodeWatch: Sendable {
         case members([ReplicaStatus])
         case terms([QueueID: Int])
         case depths([QueueCounts.Entry])
-        case firstLook(EndpointCapabilities, NodeSignal.Answer)
+        case identity(EndpointCapabilities)
+        case nodes([NodeInfo])
         /// The endpoint gave no answer, or with nil has none of this kind.
         case failed(EndpointError?)
     }
 
     /// What the plan depends on.
     struct Situation {
-        var evidence: NodeEvidence
+        var cluster: Cluster
+        /// When an answer or a state last changed.
+        var changedAt: Duration?
         /// The quorum queues whose members can be asked for, and those of them that wait for a leader.
         var queues: [QueueID]
         var leaderless: [QueueID]
         /// The endpoint that the poller uses.
         var endpoint: Int
+        /// Whether the poller waits for an answer that is usually quick.
+        var isListLate = false
+        /// Whether no overview has come yet.
+        var isFirstLook = false
+        var needsIdentity = false
     }
 
     private struct Lane: Hashable, Sendable {
@@ -70,6 +82,8 @@ struct NodeWatch: Sendable {
         var neighbours: [String] = []
         /// Whether several nodes answer there, as behind a load balancer.
         var isShared = false
+        /// How many answers in a row have named that node.
+        var answers = 0
     }
 
     private static let interval = Duration.seconds(1)
@@ -82,7 +96,9 @@ struct NodeWatch: Sendable {
     /// The pause after a question that a node cannot answer, and between two questions for the node behind a URL.
     private static let longPause = Duration.seconds(60)
 
-    private static let maxExtra = 3
+    private static let maxExtra = 7
+    /// A single address may be that of a load balancer, until so many answers in a row have named one node.
+    private static let trustAfter = 6
 
     private var sites: [Site]
     private var slots: [Lane: Slot] = [:]
@@ -90,33 +106,37 @@ struct NodeWatch: Sendable {
     private var reached: Set<String> = []
     private var queuesAskedAt: [QueueID: Duration] = [:]
     private var membersAskedAt: Duration?
+    /// False while the broker fails to report members. RabbitMQ 3.13.7 and 4.2.5 do while the node of a member is away.
+    private(set) var getsMembers = true
 
     init(endpoints: Int) { sites = [Site](repeating: Site(), count: endpoints) }
 
     /// The node behind an endpoint; nil if that is not known.
-    func node(at endpoint: Int) -> String? { sites[endpoint].isShared ? nil : sites[endpoint].node }
+    func node(at endpoint: Int) -> String? {
+        let site = sites[endpoint]
+        return site.isShared || sites.count == 1 && site.answers < Self.trustAfter ? nil : site.node
+    }
 
-    /// The node that a heartbeat has gone to; nil if that is not known, or if its answer means nothing.
+    /// The node that a heartbeat has gone to, empty if that is not known; nil if its answer means nothing.
     func node(of heartbeat: Question) -> String? {
-        guard case .heartbeat(let neighbour?) = heartbeat.kind else { return node(at: heartbeat.endpoint) }
+        guard case .heartbeat(let neighbour?) = heartbeat.kind else { return node(at: heartbeat.endpoint) ?? "" }
         return reached.contains(neighbour) ? neighbour : nil
     }
 
     /// Notes the node that has answered at an endpoint. Returns the node that was wrongly taken for its only one.
-    mutating func see(_ node: String?, at endpoint: Int) -> String? {
+    mutating func identify(_ node: String?, at endpoint: Int) -> String? {
         let known = self.node(at: endpoint)
-        if known != nil, known != node { sites[endpoint].isShared = true }
+        if sites[endpoint].node != nil, sites[endpoint].node != node { sites[endpoint].isShared = true }
         sites[endpoint].node = node
+        sites[endpoint].answers += 1
         return sites[endpoint].isShared ? known : nil
     }
 
     /// The endpoint that the poller should use; nil to stay.
-    func betterEndpoint(than current: Int, _ evidence: NodeEvidence) -> Int? {
-        guard let state = node(at: current).flatMap({ evidence.nodes[$0]?.state }), state != .running else {
-            return nil
-        }
+    func betterEndpoint(than current: Int, _ cluster: Cluster) -> Int? {
+        guard let state = node(at: current).flatMap({ cluster[$0]?.state }), state != .running else { return nil }
         return sites.indices.first { index in
-            node(at: index).map { evidence.nodes[$0]?.state == .running && evidence.pulses[$0]?.answer == .answers }
+            node(at: index).map { cluster[$0]?.state == .running && cluster.contacts[$0]?.heartbeat == .answers }
                 == true
         }
     }
@@ -133,13 +153,13 @@ struct NodeWatch: Sendable {
             if !reached.contains(neighbour) { slot.notBefore = now + Self.longPause }
         // With many quorum queues the metrics cost the broker much.
         case (_, .terms), (_, .depths): slot.notBefore = askedAt + (now - askedAt) * 5
-        // The broker is only slow, or has no such request.
-        case (_, .firstLook(_, let report)) where !report.hasMiss: slot.notBefore = now + .seconds(5)
-        case (.firstMembers, .failed(nil)), (.firstMembers, .failed(.notFound?)), (.firstNodes, .failed(.notFound?)):
-            slot.notBefore = now + Self.alertTime
+        case (_, .members): getsMembers = true
+        // Each such answer writes a crash report to the broker's log.
+        case (.members, .failed(.server(500, _)?)): (getsMembers, slot.notBefore) = (false, now + .seconds(3))
+        case (.members, .failed(nil)), (.nodes, .failed(.notFound?)): slot.notBefore = now + .seconds(5)
         case (.terms, .failed): slot.notBefore = now + Self.alertTime
         case (_, .failed(.unauthorized?)), (_, .failed(.forbidden?)), (_, .failed(.throttled?)):
-            slot.notBefore = now + Self.longPause
+            slot.notBefore = now + PollingLimits.refusedRetry
         default: break
         }
         slots[Lane(question)] = slot
@@ -148,98 +168,108 @@ struct NodeWatch: Sendable {
 
     /// The questions that are due, and when to plan again.
     mutating func plan(_ situation: Situation, at now: Duration) -> (questions: [Question], wake: Duration) {
-        var (questions, wake): ([Question], Duration) = ([], now + Self.interval)
-        /// Returns whether the question is asked.
-        @discardableResult func ask(_ question: Question, every interval: Duration) -> Bool {
-            let slot = slots[Lane(question)] ?? Slot()
-            let due = max(slot.askedAt.map { $0 + interval } ?? .zero, slot.notBefore)
-            if !slot.isOpen, due > now { wake = min(wake, due) }
-            guard !slot.isOpen, due <= now else { return false }
-            slots[Lane(question)] = Slot(askedAt: now, isOpen: true)
-            questions.append(question)
-            return true
-        }
-        let evidence = situation.evidence
-        let sinceChange = evidence.changedAt.map { now - .milliseconds($0) } ?? Self.longPause
-        for question in heartbeats {
-            ask(question, every: sinceChange < .seconds(2) ? Self.shortInterval : Self.interval)
-        }
+        var plan = Plan(now: now, wake: now + Self.interval)
+        let cluster = situation.cluster
+        let sinceChange = situation.changedAt.map { now - $0 } ?? Self.longPause
+        let pace = sinceChange < .milliseconds(1_500) ? Self.shortInterval : Self.interval
+        for question in heartbeats { ask(question, every: pace, &plan) }
         let open = sites.indices.filter { index in
-            node(at: index).flatMap { evidence.pulses[$0] }.map { $0.answer == .answers } ?? true
+            node(at: index).flatMap { cluster.contacts[$0]?.heartbeat } ?? .answers == .answers
         }
-        for index in open where !evidence.hasHangingLists {
-            ask(Question(kind: .site, endpoint: index), every: sites[index].node == nil ? .seconds(5) : Self.longPause)
-        }
-        let waiting = slots.filter { $0.key.kind == .members && $0.value.isOpen }.compactMap(\.value.askedAt).min()
-        let isLate = waiting.map { now - $0 >= Self.lateAfter } == true
-        let isAlert = isLate || sinceChange < Self.alertTime || evidence.hasHangingLists
-        let isElecting = sinceChange < Self.alertTime && !situation.leaderless.isEmpty
-        let turns = open.filter { sites[$0].node != nil }.sorted {
-            askedAt(.members, $0) < askedAt(.members, $1)
-        }
-        for index in turns {
-            if let last = membersAskedAt, !isAlert, now < last + Self.interval {
-                wake = min(wake, last + Self.interval)
-                break
+        for index in open {
+            if situation.needsIdentity {
+                askBesideLate(Question(kind: .identity, endpoint: index), every: Self.interval, &plan)
             }
-            guard let queue = nextQueue(situation, isElecting: isElecting) else { break }
-            let question = Question(kind: .members, endpoint: index, queue: queue)
-            guard ask(question, every: isElecting || sinceChange < Self.interval ? Self.shortInterval : Self.interval)
-            else { continue }
-            (membersAskedAt, queuesAskedAt[queue]) = (now, now)
+            guard !cluster.hasHangingLists, !cluster.nodes.isEmpty else { continue }
+            let site = sites[index]
+            let isKnown = site.isShared || node(at: index) != nil
+            let interval = isKnown ? Self.longPause : site.node == nil ? .seconds(5) : Self.shortInterval
+            ask(Question(kind: .site, endpoint: index), every: interval, &plan)
         }
-        if isLate, let index = sites.firstIndex(where: \.isShared) ?? (sites.count == 1 ? 0 : nil),
-            let last = membersAskedAt,
+        let waiting = slots.filter { [.members, .nodes].contains($0.key.kind) && $0.value.isOpen }.compactMap(
+            \.value.askedAt)
+        let lateAt = waiting.min().map { $0 + Self.lateAfter }
+        if let lateAt, lateAt > now { plan.wake = min(plan.wake, lateAt) }
+        let isLate = situation.isListLate || lateAt.map { $0 <= now } == true
+        let isAlert =
+            isLate || sinceChange < Self.alertTime || cluster.hasHangingLists || cluster.isDivided
+            || !cluster.cutLinks.isEmpty
+        let isElecting = sinceChange < Self.alertTime && !situation.leaderless.isEmpty && getsMembers
+        let hasMembers = !situation.queues.isEmpty && getsMembers
+        for index in open.sorted(by: { askedAt(.members, $0) < askedAt(.members, $1) }) {
+            let calm: Duration = hasMembers ? .seconds(30) : .seconds(5)
+            askBesideLate(Question(kind: .nodes, endpoint: index), every: isAlert ? pace : calm, &plan)
+            if let last = membersAskedAt, !isAlert, now < last + Self.interval {
+                plan.wake = min(plan.wake, last + Self.interval)
+                continue
+            }
             let queue = nextQueue(situation, isElecting: isElecting)
-        {
-            let isAsked =
-                now >= last + Self.interval
-                && (1...Self.maxExtra).contains {
-                    ask(Question(kind: .members, endpoint: index, extra: $0, queue: queue), every: Self.interval)
-                }
-            if isAsked { (membersAskedAt, queuesAskedAt[queue]) = (now, now) }
-            if now < last + Self.interval { wake = min(wake, last + Self.interval) }
-        }
-        if let last = membersAskedAt, slots.contains(where: { $0.key.kind == .members && $0.value.isOpen }), !isLate {
-            wake = min(wake, max(now + Self.shortInterval, last + Self.lateAfter))
+            guard queue != nil || situation.isFirstLook,
+                askBesideLate(
+                    Question(kind: .members, endpoint: index, queue: queue),
+                    every: isElecting ? Self.shortInterval : pace,
+                    &plan)
+            else { continue }
+            membersAskedAt = now
+            if let queue { queuesAskedAt[queue] = now }
         }
         queuesAskedAt = queuesAskedAt.filter { situation.queues.contains($0.key) }
-        let running = evidence.nodes.values.filter { $0.state == .running }.map(\.name).sorted()
-        if !situation.queues.isEmpty, isElecting || (isLate && !evidence.hasHangingLists) {
+        let running = cluster.nodes.filter { $0.state == .running }.map(\.name)
+        if !situation.queues.isEmpty, isElecting || (isLate && !cluster.hasHangingLists) {
             // A majority elects, so one of any two nodes that run soon knows the new term.
             for node in running.prefix(2) {
-                ask(Question(kind: .terms(node: node), endpoint: situation.endpoint), every: Self.shortInterval)
+                ask(Question(kind: .terms(node: node), endpoint: situation.endpoint), every: Self.shortInterval, &plan)
             }
         }
-        if evidence.hasHangingLists {
+        if cluster.hasHangingLists {
             ask(
                 Question(kind: .depths, endpoint: situation.endpoint, nodes: running),
-                every: PollingLimits.minRemoteListInterval)
+                every: PollingLimits.minRemoteListInterval, &plan)
         }
-        return (questions, wake)
+        return (plan.questions, plan.wake)
     }
 
-    /// The questions that are due while the first overview is awaited. Behind a load balancer one may have gone to the silent
-    /// node itself, so a second one follows.
-    mutating func planFirstLook(at now: Duration) -> (questions: [Question], wake: Duration) {
-        let questions = sites.indices.flatMap { index in
-            [Question.Kind.firstMembers, .firstNodes].compactMap { kind -> Question? in
-                let lanes = (0...1).map { Question(kind: kind, endpoint: index, extra: $0) }
-                let known = lanes.compactMap { slots[Lane($0)] }
-                guard known.allSatisfy({ max($0.notBefore, ($0.askedAt ?? .zero) + Self.interval) <= now }) else {
-                    return nil
-                }
-                return lanes.first { slots[Lane($0)]?.isOpen != true }
-            }
-        }
-        for question in questions { slots[Lane(question)] = Slot(askedAt: now, isOpen: true) }
-        return (questions, now + Self.shortInterval)
+    private struct Plan {
+        let now: Duration
+        var wake: Duration
+        var questions: [Question] = []
     }
 
-    /// One heartbeat for each node that has an address.
+    /// Returns whether the question is asked now.
+    @discardableResult private mutating func ask(_ question: Question, every interval: Duration, _ plan: inout Plan)
+        -> Bool
+    {
+        let slot = slots[Lane(question)] ?? Slot()
+        let due = max(slot.askedAt.map { $0 + interval } ?? .zero, slot.notBefore)
+        if !slot.isOpen, due > plan.now { plan.wake = min(plan.wake, due) }
+        guard !slot.isOpen, due <= plan.now else { return false }
+        slots[Lane(question)] = Slot(askedAt: plan.now, isOpen: true)
+        plan.questions.append(question)
+        return true
+    }
+
+    /// Where it is not known who answers, a question is also asked while earlier ones wait.
+    @discardableResult
+    private mutating func askBesideLate(_ question: Question, every interval: Duration, _ plan: inout Plan) -> Bool {
+        guard node(at: question.endpoint) == nil else { return ask(question, every: interval, &plan) }
+        let lanes = (0...(sites.count == 1 ? Self.maxExtra : 1)).map { extra in
+            var lane = question
+            lane.extra = extra
+            return (question: lane, slot: slots[Lane(lane)] ?? Slot())
+        }
+        // The first ones follow quickly, because three answers are needed to name a node.
+        let waiting = lanes.count(where: \.slot.isOpen)
+        let pause = waiting == 0 ? interval : waiting < 4 ? Self.lateAfter : Self.interval
+        let due = lanes.map { max($0.slot.askedAt.map { $0 + pause } ?? .zero, $0.slot.notBefore) }.max() ?? .zero
+        guard let free = lanes.first(where: { !$0.slot.isOpen }) else { return false }
+        if due > plan.now { plan.wake = min(plan.wake, due) }
+        return due <= plan.now && ask(free.question, every: .zero, &plan)
+    }
+
+    /// One heartbeat for each node that has an address, and for each address whose node is not known.
     private var heartbeats: [Question] {
         var known: Set<String> = []
-        let own = sites.indices.filter { node(at: $0).map { known.insert($0).inserted } == true }
+        let own = sites.indices.filter { node(at: $0).map { known.insert($0).inserted } != false }
         return own.map { Question(kind: .heartbeat(neighbour: nil), endpoint: $0) }
             + sites.indices.flatMap { index in
                 sites[index].neighbours.filter { known.insert($0).inserted }
@@ -267,25 +297,22 @@ extension NodeWatch.Question {
             switch kind {
             case .site: return .site(node: try await source.overview().node, neighbours: endpoint.neighbours)
             case .heartbeat(let neighbour): return .heartbeat(await endpoint.heartbeat(of: neighbour))
+            case .identity: return .identity(try await endpoint.identity())
+            case .nodes: return .nodes(try await endpoint.bareNodes())
             case .members:
-                guard let queue else { return .failed(nil) }
-                return .members(try await endpoint.members(of: queue))
-            case .firstMembers:
-                let identity = try await endpoint.identity()
+                if let queue { return .members(try await endpoint.members(of: queue)) }
                 // Prometheus also names the queues of vhosts that are closed to the user, so one of each is tried.
                 var vhosts: Set<ExactName> = []
                 for queue in await endpoint.quorumQueues().filter({ vhosts.insert($0.vhost.exact).inserted }).prefix(5)
                 {
                     do throws(EndpointError) {
                         let members = try await endpoint.members(of: queue)
-                        if members.count > 1 { return .firstLook(identity, NodeSignal.Answer(members)) }
+                        if members.count > 1 { return .members(members) }
                     } catch let error where !error.isUnanswered {
                         continue
                     }
                 }
                 return .failed(nil)
-            case .firstNodes:
-                return .firstLook(try await endpoint.identity(), NodeSignal.Answer(try await endpoint.bareNodes()))
             case .terms(let node): return await endpoint.terms(on: node).map { .terms($0) } ?? .failed(nil)
             case .depths: return await endpoint.depths(on: nodes).map { .depths($0) } ?? .failed(nil)
             }

@@ -1,34 +1,49 @@
+import Diagnosis
 public import ManagementModel
 
 /// Whether a node may be stopped now, as for an upgrade.
 public struct StopCheck: Hashable, Sendable {
-    /// A member that has written fewer entries than the leader by more than this has not caught up. Under load every
-    /// follower is a little behind.
-    static let maxLag = 1_000
-
     /// What stopping the node would do. A member that has not caught up counts as missing.
     public let impact: FaultImpact
-    /// Why ``impact`` may be worse than it seems; nil if the evidence is fresh and agrees.
+    /// Why ``impact`` may be worse than it seems; nil if the evidence is complete, fresh and agrees.
     public let doubt: String?
 
     /// Checks the loaded queues. The logs of the members are known only for the watched ones.
     public init(of node: String, _ state: MonitorState) {
+        let queues = Self.queues(state)
         impact = FaultImpact(
-            of: .node(node, .crash), queues: Self.queues(state), nodes: state.clusterNodes,
-            links: state.cutLinks)
-        doubt = Self.doubt(state)
+            of: .node(node, .crash), queues: queues, nodes: state.cluster.nodes, links: state.cluster.cutLinks)
+        doubt = Self.doubt(about: node, queues, state)
     }
 
-    private static func doubt(_ state: MonitorState) -> String? {
-        if !state.cutLinks.isEmpty || state.clusterNodes.contains(where: { [.cutOff, .minority].contains($0.state) }) {
+    private static func doubt(about node: String, _ queues: [QueueInfo], _ state: MonitorState) -> String? {
+        let cluster = state.cluster
+        if !cluster.cutLinks.isEmpty || cluster.isSplit
+            || cluster.nodes.contains(where: { [.cutOff, .minority].contains($0.state) })
+        {
             return "the nodes do not all reach each other"
         }
-        if state.evidence.hasHangingLists { return "the broker answers no list while it waits for a node" }
+        if let other = cluster.nodes.first(where: { [.unknown, .degraded, .stray].contains($0.state) }) {
+            return other.state == .unknown
+                ? "the state of \(other.name) is not known" : "\(other.name) is \(other.state.rawValue)"
+        }
+        if cluster.lacksMajority { return "the cluster has no majority now" }
+        if cluster.hasHangingLists { return "the broker answers no list while it waits for a node" }
         let samples = [state.queues.outline, state.nodes.outline]
-        if state.status != .live || state.isPaused || samples.contains(where: { $0.isStale || $0.error != nil }) {
+        // A list shows a change of the nodes some seconds late.
+        let changedAt = state.clusterLog.isPolled ? cluster.nodes.compactMap(\.since).max() : nil
+        if state.status != .live || state.isPaused || samples.contains(where: { $0.isStale || $0.error != nil })
+            || changedAt.map({ state.queues.sampledAt ?? .zero < .milliseconds($0) + .seconds(5) }) == true
+        {
             return "the figures are not fresh"
         }
-        let unknown = queues(state).first {
+        if let link = cluster.unconfirmedLinks.first(where: { !$0.contains(node) }) {
+            return "no answer shows that \(link[0]) and \(link[1]) reach each other"
+        }
+        if let other = cluster.unconfirmedNodes.first(where: { $0 != node }) {
+            return "no answer shows that \(other) has its data; name its address too"
+        }
+        let unknown = queues.first {
             ["quorum", "stream"].contains($0.type) ? $0.online == nil : $0.type == nil || $0.node == nil
         }
         return unknown.map { "the broker does not say where \($0.name) is stored" }
@@ -41,26 +56,16 @@ public struct StopCheck: Hashable, Sendable {
 
     private static func queues(_ state: MonitorState) -> [QueueInfo] {
         let watched = Dictionary((state.leadership.value ?? []).map { ($0.id, $0) }) { $1 }
-        // The list has every node that runs as online. If its members of the watched queues do not run, the others may not.
-        let hollow = Set(watched.values.flatMap(\.replicas).filter { NodeSignal.Reach($0) == .stopped }.map(\.node))
+        // The list has every node that runs as online. If one of its watched members is behind, the others may be.
+        let behind = Set(watched.values.flatMap { Set($0.replicas.map(\.node)).subtracting($0.caughtUp) })
         return (state.queues.value?.items ?? []).map { listed in
             var queue = listed
             guard let seen = watched[listed.id], !seen.replicas.isEmpty else {
-                queue.online?.removeAll(where: hollow.contains)
+                queue.online?.removeAll(where: behind.contains)
                 return queue
             }
             (queue.leader, queue.members, queue.online) = (seen.leader, seen.members, seen.caughtUp)
             return queue
-        }
-    }
-}
-
-extension QueueLeadership {
-    /// The members that run, vote and have the leader's log.
-    var caughtUp: [String] {
-        let lagging = lag.filter { $0.entries > StopCheck.maxLag }.map(\.node)
-        return online.filter { node in
-            !lagging.contains(node) && replicas.first { $0.node == node }?.membership ?? "voter" == "voter"
         }
     }
 }

@@ -1,3 +1,4 @@
+public import Diagnosis
 public import ManagementModel
 
 /// The newest loss as data for other programs: each watched queue with its outage, and what is still safe.
@@ -50,10 +51,10 @@ public struct FailoverReport: Hashable, Sendable, Codable {
     }
 
     /// Creates a report of the newest loss in a recording.
-    public init(_ recording: FailoverRecording, links: [FaultState.Link] = []) {
+    public init(_ recording: ClusterLog) {
         let timeline = FailoverTimeline(recording, width: 1)
         loss = timeline.loss?.cause
-        down = recording.nodes.filter { !$0.state.isServing }.map(\.name)
+        down = recording.nodes.filter(\.isAway).map(\.name)
         precisionMilliseconds = recording.precision
         queues = timeline.queues.map { line in
             let word =
@@ -69,6 +70,6 @@ public struct FailoverReport: Hashable, Sendable, Codable {
                 leaderlessLeast: line.leaderlessTime?.least, leaderlessMost: line.leaderlessTime?.most,
                 outageMilliseconds: line.outage.milliseconds, outage: word)
         }
-        stillSafe = StillSafe(recording, links: links).sentence
+        stillSafe = StillSafe(recording).sentence
     }
 }

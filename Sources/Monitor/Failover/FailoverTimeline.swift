@@ -1,3 +1,4 @@
+public import Diagnosis
 public import ManagementModel
 
 /// The timeline of a loss for the screen: the state of each node, the confirms and the outage of each watched queue,
@@ -18,6 +19,8 @@ public struct FailoverTimeline: Hashable, Sendable {
         public var leader: String?
         /// Whether the queue has no leader because too few of its members are up.
         public var isInMinority: Bool
+        /// Whether it may have a leader although none is known.
+        public var isLeaderUnknown = false
         /// Confirms in each cell; nil if nothing was recorded.
         public var confirms: [Int?]
         /// How long the queue confirmed nothing.
@@ -42,7 +45,7 @@ public struct FailoverTimeline: Hashable, Sendable {
     public struct Span: Hashable, Sendable {
         /// The lower bound.
         public var least: Double
-        /// The upper bound; nil while the queue has no leader.
+        /// The upper bound; nil unless both ends were seen.
         public var most: Double?
     }
 
@@ -90,7 +93,7 @@ public struct FailoverTimeline: Hashable, Sendable {
     /// `shift`: moves the window later, or earlier if negative, milliseconds. `showsRepair`: the window takes in a
     /// repair after the loss, or shows the repair alone if it came much later.
     public init(
-        _ recording: FailoverRecording, width: Int, loss chosen: Loss? = nil, isLive: Bool = false,
+        _ recording: ClusterLog, width: Int, loss chosen: Loss? = nil, isLive: Bool = false,
         focus wanted: QueueID? = nil, shift: Double = 0, showsRepair: Bool = false
     ) {
         let losses = recording.losses
@@ -131,9 +134,9 @@ public struct FailoverTimeline: Hashable, Sendable {
                 node: node.name, state: node.state,
                 phases: (0..<window.count).map { place in
                     recording.moment(of: place, in: window, since: recording.knownSince())
-                        .map { history.phase(of: node.name, at: $0) }
+                        .flatMap { history.phase(of: node.name, at: $0) }
                 },
-                phase: history.phase(of: node.name, at: recording.now))
+                phase: history.phase(of: node.name, at: recording.now) ?? .other)
         }
         queues = zip(recording.queues, outages).map { queue, outage in
             QueueLine(queue, outage: outage, window: window, loss: loss, recording)
@@ -149,20 +152,20 @@ public struct FailoverTimeline: Hashable, Sendable {
 
 extension FailoverTimeline.QueueLine {
     fileprivate init(
-        _ queue: FailoverRecording.Queue, outage: Outage, window: FailoverWindow, loss: Loss?,
-        _ recording: FailoverRecording
+        _ queue: ClusterLog.Queue, outage: Outage, window: FailoverWindow, loss: Loss?,
+        _ recording: ClusterLog
     ) {
         let now = recording.now
         id = queue.id
         type = queue.type
         (leader, isInMinority) = (queue.leader, queue.isInMinority)
-        let spans = recording.leaderlessSpans(of: queue)
+        let spans = recording.periods(of: queue)
         var outage = outage
         // Between slow publishes a short election makes no pause, but the broker's own events have timed it.
         if outage == .none, !recording.isPolled, let loss,
             let found = spans.first(where: {
-                $0.lost.at >= loss.earliest && $0.lost.at < loss.at + FailoverWindow.after
-            })?.found
+                $0.from >= loss.earliest && $0.from < loss.at + FailoverWindow.after
+            })?.end
         {
             outage = .ended(from: loss.at, to: found.at)
         }
@@ -178,55 +181,31 @@ extension FailoverTimeline.QueueLine {
             let shown = (max(0, first), min(window.count, gap.to == nil ? last + 1 : last))
             return shown.0 < shown.1 ? shown.0..<shown.1 : nil
         }
+        isLeaderUnknown = queue.isLeaderUnknown(at: now)
         // The queue has no leader, and no event tells since when.
-        let isUnseen = queue.leader == nil && spans.last.map { $0.found != nil } ?? true
-        let known = recording.knownSince(queue) ?? -.infinity
+        let isUnseen = queue.leader == nil && !isLeaderUnknown && spans.last.map { $0.end != nil } ?? true
+        let (known, gaps) = (recording.knownSince(queue) ?? -.infinity, recording.unobserved)
         leaderless = (0..<window.count).map { place in
             guard let time = recording.moment(of: place, in: window, since: recording.knownSince()) else { return nil }
             let (from, to) = (window.time(of: place), window.time(of: place) + window.cell)
-            if spans.contains(where: { $0.lost.earliest < to && ($0.found?.at ?? now) > from }) { return true }
+            if gaps.contains(where: { $0.from <= time && time <= $0.until }) { return nil }
+            if let span = spans.last(where: { $0.begin.earliest < to && ($0.end?.at ?? now) > from }) {
+                // A few seconds between two looks are drawn as part of it.
+                return span.from - 3_000 < to && from < max(span.from, span.until) + 3_000 ? true : nil
+            }
             guard time >= known else { return nil }
             guard let seen = queue.leaders.last(where: { $0.from <= time }), seen.leader == nil else { return isUnseen }
+            if recording.isPolled { return isUnseen ? true : nil }
             // An event tells of the new leader more exactly than the next answer does.
-            return isUnseen || !spans.contains { $0.found.map { seen.from < $0.at && $0.at <= time } ?? false }
+            return isUnseen || !spans.contains { $0.end.map { seen.from < $0.at && $0.at <= time } ?? false }
         }
         wasDown = recording.wasDown(queue, after: loss)
-        if wasDown { downTime = spans.last(where: \.isDown)?.length(now: now) }
+        if wasDown { downTime = spans.last { $0.state == .down }.map(FailoverTimeline.Span.init) }
         guard queue.track == nil, let loss else { return }
-        leaderlessTime = spans.last { $0.lost.at >= loss.earliest }.map { $0.length(now: now) }
+        leaderlessTime = spans.last { $0.from >= loss.earliest }.map(FailoverTimeline.Span.init)
     }
 }
 
-extension FailoverRecording {
-    /// A period in which a queue had no leader, between two events.
-    struct Leaderless {
-        var lost: ClusterTimeline.Event
-        var found: ClusterTimeline.Event?
-        /// Whether the queue was unavailable, and not only between two leaders.
-        var isDown = false
-
-        /// How long the period lasted, or has lasted until now.
-        func length(now: Double) -> FailoverTimeline.Span {
-            guard let found else { return FailoverTimeline.Span(least: now - lost.at) }
-            return FailoverTimeline.Span(least: max(0, found.earliest - lost.at), most: found.at - lost.earliest)
-        }
-    }
-
-    /// The periods in which a queue had no leader.
-    func leaderlessSpans(of queue: Queue) -> [Leaderless] {
-        var spans: [Leaderless] = []
-        for event in events where event.queue === queue.id.name && event.vhost.map({ $0 === queue.id.vhost }) ?? true {
-            switch event.kind {
-            case .leaderLost, .unavailable:
-                if spans.last.map({ $0.found != nil }) ?? true { spans.append(Leaderless(lost: event)) }
-                if event.kind == .unavailable { spans[spans.count - 1].isDown = true }
-            case .leaderElected, .promoted, .available:
-                if let last = spans.indices.last, spans[last].found == nil { spans[last].found = event }
-            case .nodeDown, .nodeUp, .nodeServing, .minority, .cut, .healed, .caughtUp, .dataLost, .mirrorLost,
-                .drained:
-                break
-            }
-        }
-        return spans
-    }
+extension FailoverTimeline.Span {
+    fileprivate init(_ period: ClusterLog.Period) { (least, most) = (period.least, period.most) }
 }

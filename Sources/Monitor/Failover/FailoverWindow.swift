@@ -1,9 +1,11 @@
+import Diagnosis
+
 /// The time range that a timeline shows, divided into cells.
 public struct FailoverWindow: Hashable, Sendable {
     /// How much is shown before a loss, milliseconds.
-    public static let before = 500.0
+    public static let before = Loss.lead
     /// How much is shown after the loss.
-    public static let after = 1_500.0
+    public static let after = Loss.reach
     /// The possible widths of a cell, milliseconds.
     static let zooms = [10.0, 20, 30, 50, 100, 200, 500, 1_000, 2_000, 5_000]
     /// The part of the width before the loss.
@@ -64,5 +66,17 @@ public struct FailoverWindow: Hashable, Sendable {
         var window = self
         window.start += milliseconds
         return window
+    }
+}
+
+extension ClusterLog {
+    /// The time whose state a cell shows: the end of the cell, so that a node that goes down within the cell is shown
+    /// as down, but not later than now. Nil for a cell in the future or before the first poll.
+    func moment(of place: Int, in window: FailoverWindow, since known: Double?) -> Double? {
+        let (start, end) = (window.time(of: place), window.time(of: place) + window.cell)
+        guard start < now else { return nil }
+        // A live window ends with the last whole bucket: its last cell shows the state now.
+        let time = end + ConfirmTrack.width > now ? now : end - 0.001
+        return time < known ?? -.infinity ? nil : time
     }
 }

@@ -1,3 +1,4 @@
+public import Diagnosis
 public import ManagementModel
 
 /// The effect that a fault would have on queues and the cluster. The console shows the effect before the confirmation.
@@ -8,6 +9,8 @@ public struct FaultImpact: Hashable, Sendable {
     public var losesMajority: [QueueID] = []
     /// Queues without replicas whose node stops serving clients.
     public var unavailable: [QueueID] = []
+    /// Those of them that are not durable, and so are deleted with their messages if the node ends.
+    public var transient: [QueueID] = []
     /// Whether the fault leaves no node that reaches a majority of all nodes.
     public var stopsCluster = false
 
@@ -57,6 +60,7 @@ public struct FaultImpact: Hashable, Sendable {
             if after.serves(leader) { return }
             if mirrors.isEmpty {
                 unavailable.append(queue.id)
+                if queue.durable == false { transient.append(queue.id) }
             } else if (queue.synchronisedMirrors ?? mirrors).contains(where: after.serves) {
                 losesLeader.append(queue.id)
             } else {
@@ -75,8 +79,8 @@ private struct Reach: Hashable {
 
     init(nodes: [ClusterNode], links: [FaultState.Link]) {
         all = nodes.map(\.name)
-        alive = Set(nodes.filter { $0.isServing || $0.state == .minority || $0.state == .starting }.map(\.name))
-        drained = nodes.filter { $0.state == .draining }.map(\.name)
+        alive = Set(nodes.filter { !$0.isAway || $0.state == .minority || $0.state == .starting }.map(\.name))
+        drained = nodes.filter { $0.state == .draining || $0.state == .degraded }.map(\.name)
         cuts = Set(links.filter(\.isCut).map { Set($0.between) })
     }
 

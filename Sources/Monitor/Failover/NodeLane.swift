@@ -1,3 +1,4 @@
+import Diagnosis
 public import ManagementModel
 
 /// The state of one node over time: whether it was up, and whether it led the queue that the timeline shows.
@@ -24,7 +25,7 @@ public struct NodeLane: Hashable, Sendable {
     public var node: String
     /// The node's state now.
     public var state: FaultState.State
-    /// The node's phase in each cell; nil for a cell in the future or before the first poll.
+    /// The node's phase in each cell; nil for a cell in the future, or one that was not observed.
     public var phases: [Phase?]
     /// The node's phase now.
     public var phase: Phase
@@ -32,87 +33,59 @@ public struct NodeLane: Hashable, Sendable {
 
 /// The phases of all nodes and the leaders of one queue over time, to look up the state at any time.
 struct LaneHistory {
-    private let nodes: [String: [(from: Double, phase: NodeLane.Phase)]]
+    private let nodes: [String: [(from: Double, phase: NodeLane.Phase?)]]
     private let leaders: [(from: Double, leader: String?)]
     private let members: [String]
 
-    init(_ recording: FailoverRecording, queue: FailoverRecording.Queue?) {
+    init(_ recording: ClusterLog, queue: ClusterLog.Queue?) {
         nodes = Dictionary(
             recording.nodes.map { ($0.name, Self.phases(of: $0, recording)) }, uniquingKeysWith: { first, _ in first })
         leaders = queue.map { Self.leaders(of: $0, recording) } ?? []
         members = queue?.members ?? []
     }
 
-    /// The phase of a node at a time.
-    func phase(of node: String, at time: Double) -> NodeLane.Phase {
-        let phase = nodes[node]?.last { $0.from <= time }?.phase ?? .other
+    /// The phase of a node at a time; nil if it is not known.
+    func phase(of node: String, at time: Double) -> NodeLane.Phase? {
+        let phase = nodes[node]?.last { $0.from <= time }.map(\.phase) ?? .other
         guard phase == .other, members.contains(node) else { return phase }
         guard let known = leaders.last(where: { $0.from <= time }) else { return .other }
         return known.leader == node ? .leader : .follower
     }
 
-    private static func phases(
-        of node: ClusterTimeline.Node, _ recording: FailoverRecording
-    ) -> [(from: Double, phase: NodeLane.Phase)] {
-        var phases: [(from: Double, phase: NodeLane.Phase)] = []
-        for event in recording.events where event.node == node.name && event.queue == nil {
-            guard let (before, after) = change(event) else { continue }
-            // A node that was away at the first poll may be back without ever being seen to start.
-            if phases.isEmpty {
-                phases.append((-.infinity, recording.isPolled && before == .starting ? .down : before))
-            }
-            phases.append((event.at, after))
+    private static func phases(of node: ClusterNode, _ log: ClusterLog) -> [(from: Double, phase: NodeLane.Phase?)] {
+        let periods = log.periods(ofNode: node.name)
+        var phases: [(from: Double, phase: NodeLane.Phase?)] = periods.flatMap { period in
+            [(period.from, phase(period.state ?? .unknown))] + (period.end.map { [($0.at, .other)] } ?? [])
         }
-        let now = phase(node.state)
-        if phases.isEmpty { return [(-.infinity, now)] }
-        // If the last event does not explain the state now, an event is missing. Use the state from now on.
-        let isCutOff = phases.last?.phase == .cutOff && now == .other
-        if phases.last?.phase != now, !isCutOff { phases.append((recording.now, now)) }
+        if periods.first?.state == .starting { phases.insert((-.infinity, .down), at: 0) }
+        // If no event explains the state now, one is missing. An isolated node of Warren's own runs until it notices.
+        let (now, last) = (phase(node.state), phases.last?.phase ?? (phases.isEmpty ? .other : nil))
+        if last != now, last != .cutOff || now != .other { phases.append((phases.isEmpty ? -.infinity : log.now, now)) }
         return phases
     }
 
-    /// The phases of a node before and after an event; nil if the event does not change the phase.
-    private static func change(
-        _ event: ClusterTimeline.Event
-    ) -> (before: NodeLane.Phase, after: NodeLane.Phase)? {
-        switch event.kind {
-        case .nodeDown: (.other, .down)
-        case .nodeUp: (.down, .starting)
-        case .nodeServing: (.starting, .other)
-        case .minority: (.other, .minority)
-        // A single link that is cut leaves the node in the cluster.
-        case .cut: event.isOfOneLink ? nil : (.other, .cutOff)
-        case .healed: event.isOfOneLink ? nil : (.cutOff, .other)
-        case .leaderLost, .leaderElected, .promoted, .unavailable, .available, .caughtUp, .dataLost, .mirrorLost,
-            .drained:
-            nil
-        }
-    }
-
-    static func phase(_ state: FaultState.State) -> NodeLane.Phase {
+    private static func phase(_ state: FaultState.State) -> NodeLane.Phase? {
         switch state {
         case .running, .draining: .other
         case .minority: .minority
-        case .starting: .starting
-        case .cutOff: .cutOff
+        case .starting, .degraded: .starting
+        case .cutOff, .stray: .cutOff
         case .paused, .crashed, .down, .stopped, .silent: .down
+        case .unknown: nil
         }
     }
 
     /// The leaders of a queue over time. Events are exact to the millisecond; the leaders seen in answers fill the
     /// gaps.
     private static func leaders(
-        of queue: FailoverRecording.Queue, _ recording: FailoverRecording
+        of queue: ClusterLog.Queue, _ recording: ClusterLog
     ) -> [(from: Double, leader: String?)] {
         var changes: [(from: Double, leader: String?)] = []
-        for event in recording.events
-        where event.queue === queue.id.name && event.vhost.map({ $0 === queue.id.vhost }) ?? true {
+        for event in recording.events where event.isAbout(queue.id) {
             switch event.kind {
             case .leaderElected, .promoted, .available: changes.append((event.at, event.node))
             case .leaderLost, .unavailable: changes.append((event.at, nil))
-            case .nodeDown, .nodeUp, .nodeServing, .minority, .cut, .healed, .caughtUp, .dataLost, .mirrorLost,
-                .drained:
-                break
+            default: break
             }
         }
         let seen = queue.leaders.filter { seen in
@@ -134,7 +107,7 @@ struct LaneHistory {
     /// The leader before the first known change, if that change is the loss of the leader: the member that failed
     /// shortly before.
     private static func before(
-        _ loss: (from: Double, leader: String?), _ queue: FailoverRecording.Queue, _ recording: FailoverRecording
+        _ loss: (from: Double, leader: String?), _ queue: ClusterLog.Queue, _ recording: ClusterLog
     ) -> String? {
         recording.events.last {
             $0.at <= loss.from && loss.from - $0.at < Loss.consequenceSpan && queue.members.contains($0.node)

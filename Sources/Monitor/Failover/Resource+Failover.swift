@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 
 extension Resource {
@@ -11,6 +12,7 @@ extension Resource {
             return try await endpoint.faults()
         } keep: { core, faults, _ in
             core.state.faults.value = faults
+            core.state.clusterLog.merge(faults)
         }
     }
 
@@ -50,13 +52,50 @@ extension Resource {
             let queues = poller.watched
             guard !queues.isEmpty, !poller.care.hasLeaders else { return nil }
             return Query(queues) { call throws(EndpointError) in
-                try await ClusterPoll.ask(call.endpoint, about: queues)
+                try await QueueLeadership.ask(call.endpoint, about: queues)
             } keep: { core, seen, now in
-                core.state.leadership.value = seen.queues
+                core.state.leadership.value = seen
                 core.state.leadershipRequestedFor = queues
-                let poll = core.poll(of: .leadership, at: now)
-                core.see(seen.nodes, poll, at: now)
-                core.record(at: now) { $0.see(seen.queues, asked: queues, poll) }
+                core.observer.record(seen, from: core.askedAt(.leadership, answeredAt: now))
             }
         })
+}
+
+extension QueueLeadership {
+    /// Requests the queues one after the other. A deleted queue is left out. Throws any other error.
+    fileprivate static func ask(_ endpoint: any Inspecting, about queues: [QueueID]) async throws(EndpointError)
+        -> [QueueLeadership]
+    {
+        var answers: [QueueLeadership] = []
+        for id in queues {
+            do throws(EndpointError) {
+                let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
+                answers.append(QueueLeadership(queue, replicas: try await replicas(of: queue, endpoint)))
+            } catch .notFound {
+                continue
+            }
+        }
+        return answers
+    }
+
+    private static func replicas(
+        of queue: QueueInfo, _ endpoint: any Inspecting
+    ) async throws(EndpointError) -> [ReplicaStatus] {
+        guard queue.type == "quorum", try await endpoint.capabilities().changesReplicas,
+            let endpoint = endpoint as? any ReplicaInspecting
+        else { return [] }
+        do throws(EndpointError) {
+            return try await endpoint.replicas(vhost: queue.vhost, queue: queue.name)
+        } catch .notFound {
+            // The broker has no list of replicas: use the leader that the queue itself reports.
+            return []
+        } catch .refused {
+            return []
+        } catch .forbidden {
+            return []
+        } catch .server(500, _) {
+            // RabbitMQ 3.13.7 and 4.2.5 answer so while the node of a member is away.
+            return []
+        }
+    }
 }

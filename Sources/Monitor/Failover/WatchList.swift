@@ -1,3 +1,4 @@
+import Diagnosis
 public import ManagementModel
 
 /// Chooses the queues that are watched. Queues hit by the last loss come first, then the user's choice. If the user
@@ -85,7 +86,7 @@ struct WatchList: Hashable, Sendable {
     }
 
     /// Finds the watched queues that never confirm, so that other queues can take their places.
-    mutating func learn(_ recording: FailoverRecording) {
+    mutating func learn(_ recording: ClusterLog) {
         for queue in recording.queues {
             guard let track = queue.track else { continue }
             if track.lastConfirm != nil {

@@ -21,14 +21,15 @@ struct MonitorCore: Sendable {
     /// The chart whose kept samples were requested last.
     var askedChart: ChartSubject?
     private var watchList = WatchList()
-    var leadershipLog = LeadershipLog()
+    /// Writes ``MonitorState/clusterLog``, unless the endpoint records a timeline itself.
+    var observer = ClusterObserver()
     var nodeWatch: NodeWatch
     /// Whether the endpoints can ask single nodes, and the monitor runs long enough for that.
     var mayAskNodes = false
     /// When a node last reported the members of a queue.
     var membersReadAt: Duration?
-    /// Whether the broker has failed to report members, and a node has been away since.
-    var areMembersUnknown = false
+    /// What the broker has said of itself while its overview hung.
+    var identity: EndpointCapabilities?
     var recountUntil = Duration.zero
     /// The hash of the last answer for each list that the broker may repeat.
     var fingerprints: [Resource: Int] = [:]
@@ -48,12 +49,13 @@ struct MonitorCore: Sendable {
     }
 
     /// The part of the state whose changes must be shown at once. It has all that the passing of time changes.
-    var urgent: (stale: [Bool], nodes: [String: ClusterNode], event: ClusterTimeline.Event?) {
-        (poller.resources.map { poller.isStale($0, at: state.time) }, state.evidence.nodes, state.recording.events.last)
+    var urgent: (stale: [Bool], nodes: [ClusterNode], event: ClusterTimeline.Event?) {
+        (poller.resources.map { poller.isStale($0, at: state.time) }, state.cluster.nodes, state.clusterLog.events.last)
     }
 
     /// Applies an event and updates the state. The caller must execute the returned actions.
     mutating func apply(_ event: Event, at now: Duration) -> [Poller.Action] {
+        advanceObserver(to: now)
         let actions = actions(for: event, at: now) + followFocus(at: now) + followNodes(at: now)
         refreshState(at: now)
         followDiagnosis(at: now)
@@ -70,7 +72,6 @@ struct MonitorCore: Sendable {
         case .probed(let reading):
             let isNew = reading.queues.count != state.probe?.queues.count || reading.hasEnded
             state.probe = reading
-            record(at: now) { _ in }
             watchList.probed =
                 reading.hasEnded ? [] : reading.queues.map { QueueID(vhost: reading.name.vhost, name: $0.name) }
             // The list of queues shows who leads those of the probe.
@@ -82,6 +83,7 @@ struct MonitorCore: Sendable {
             if poller.endpoint != endpoint { moved(hasOwnClock: hasOwnClock) }
             return actions
         case .finished(let id, .success(let answer)):
+            observer.hear()
             if isRepeated(answer, of: id, at: now) { return poller.finish(id, .failed(.repeatedAnswer), at: now) }
             let outcome = (answer as? EndpointCapabilities).map(Poller.Outcome.capabilities) ?? .reply
             var actions = poller.finish(id, outcome, at: now)
@@ -126,7 +128,9 @@ struct MonitorCore: Sendable {
     }
 
     private mutating func followWatchList(at now: Duration) -> [Poller.Action] {
-        poller.apply(.watch(watchList.queues), at: now)
+        let queues = watchList.queues
+        observer.watch(queues)
+        return poller.apply(.watch(queues), at: now)
     }
 
     /// The monitor changed to another endpoint, usually another node of the same cluster because the last one died.
@@ -139,9 +143,7 @@ struct MonitorCore: Sendable {
     }
 
     private mutating func forgetCluster() {
-        state.recording = FailoverRecording()
-        leadershipLog = LeadershipLog()
-        state.evidence = NodeEvidence()
+        (state.clusterLog, observer) = (ClusterLog(), ClusterObserver())
     }
 
     /// Whether these nodes belong to another cluster: none of them was in the last node list.
@@ -153,34 +155,20 @@ struct MonitorCore: Sendable {
     // MARK: Answers
 
     mutating func keep(_ nodes: [NodeInfo], at now: Duration) {
-        if areOfAnotherCluster(nodes) { forgetCluster() }
-        let (poll, releases) = (poll(of: .nodes, at: now), state.releases)
-        let signal = NodeSignal(
-            node: nodeWatch.node(at: poller.endpoint) ?? "", from: poll.from, to: poll.to, answer: .init(nodes))
-        guard !asksNodes || !state.evidence.doubts(signal) else { return see(nodes, poll, at: now) }
-        state.nodes.value = nodes.sorted { $0.name < $1.name }
-        watchAffectedQueues()
-        see(nodes, poll, at: now)
-        if nodes.allSatisfy({ $0.running != false }), state.clusterNodes.allSatisfy({ $0.state == .running }) {
-            areMembersUnknown = false
+        if areOfAnotherCluster(nodes) {
+            forgetCluster()
+            advanceObserver(to: now)
         }
+        let (answer, releases) = (NodeSignal.Answer(nodes), state.releases)
+        let isStray = observer.isStray(answer)
+        if !isStray { state.nodes.value = nodes.sorted { $0.name < $1.name } }
+        record(list: answer, at: now)
+        guard !isStray else { return }
         // Behind a load balancer, no connection is lost during an upgrade.
         if !releases.isEmpty, !state.releases.isEmpty, releases != state.releases, !poller.care.holdsLists {
             poller.askForCapabilities()
         }
         state.history.record(nodes: nodes, at: now)
-    }
-
-    mutating func see(_ nodes: [NodeInfo], _ poll: LeadershipLog.Poll, at now: Duration) {
-        if asksNodes {
-            guard see(NodeSignal.Answer(nodes), from: nodeWatch.node(at: poller.endpoint) ?? "", poll, at: now) else {
-                return
-            }
-        } else {
-            state.evidence = NodeEvidence()
-        }
-        let judged = state.evidence.nodes
-        record(at: now) { $0.see(nodes, judged: judged, poll) }
     }
 
     mutating func keep(_ answer: Page<QueueInfo>, for asked: QueuePageRequest, at now: Duration) {
@@ -210,46 +198,39 @@ struct MonitorCore: Sendable {
             // the list.
             return
         }
-        state.recording.merge(timeline)
-        watchList.learn(state.recording)
+        let before = state.cluster.nodes
+        state.clusterLog.noteGap(before: timeline)
+        state.clusterLog.merge(timeline)
+        watchList.learn(state.clusterLog)
+        if state.cluster.nodes != before { watchAffectedQueues() }
     }
 
     /// Shows queues that were read in full to the failover's watch.
     mutating func watch(
         _ page: Page<QueueInfo>, _ asked: QueuePageRequest, as resource: Resource, at now: Duration
     ) {
-        guard !state.evidence.isDivided else { return }
+        // A stray node has no queues.
+        guard !observer.cluster.isDivided, !page.items.isEmpty || observer.cluster.nodes.allSatisfy(\.isServing) else {
+            return
+        }
         watchList.offer(page, asked)
         watchAffectedQueues()
-        let (watched, witnesses, poll) = (watchList.queues, witnesses, poll(of: resource, at: now))
-        if !witnesses.isEmpty {
-            // The nodes tell of the quorum queues, and the list of the others.
-            let seen = page.items.filter { watched.contains($0.id) && !witnesses.contains($0.id) }
-            record(at: now) { $0.see(seen.map { QueueLeadership($0) }, asked: seen.map(\.id), among: watched, poll) }
-        } else if !poller.isVisible(.leadership) {
-            record(at: now) { $0.learn(page.items, watched: watched, poll) }
-        }
+        let watched = watchList.queues
+        // A node without a majority lists the queues of the others as down.
+        guard nodeWatch.node(at: poller.endpoint).flatMap({ observer.cluster[$0] })?.isAway != true else { return }
+        observer.record(
+            page.items.filter { watched.contains($0.id) }.map { QueueLeadership($0) },
+            from: askedAt(resource, answeredAt: now))
     }
 
     mutating func watchAffectedQueues() {
-        let down = state.clusterNodes.filter { !$0.isServing }.map(\.name)
-        watchList.findAffected(state.queues.value?.items ?? [], down: Set(down))
+        let cluster = poller.recordsTimeline ? state.cluster : observer.cluster
+        watchList.findAffected(state.queues.value?.items ?? [], down: Set(cluster.nodes.filter(\.isAway).map(\.name)))
     }
 
-    /// The times of the request whose answer has just come.
-    func poll(of resource: Resource, at now: Duration) -> LeadershipLog.Poll {
-        LeadershipLog.Poll(endedAt: now, after: poller[resource].replyTime)
-    }
-
-    /// Adds an answer to the recording, unless the endpoint records a timeline itself.
-    mutating func record(at now: Duration, _ see: (inout LeadershipLog) -> Void) {
-        guard !poller.recordsTimeline else { return }
-        see(&leadershipLog)
-        state.recording.merge(
-            leadershipLog.timeline(at: now, wallClock: state.wallClock + now / .seconds(1), probe: state.probe),
-            isPolled: true)
-        let interval = poller.care.hasLeaders ? PollingLimits.leadershipInterval : poller.effectiveInterval(.leadership)
-        state.recording.precision = interval / .milliseconds(1)
+    /// When the request was sent whose answer has just come, in milliseconds.
+    func askedAt(_ resource: Resource, answeredAt now: Duration) -> Double {
+        (now - poller[resource].replyTime) / .milliseconds(1)
     }
 
     /// Sorts the loaded queues at once if they are the whole list and only the order changed. A part of the list is not
@@ -280,9 +261,19 @@ struct MonitorCore: Sendable {
         for resource in poller.resources {
             if let path = resource.sample { poller.update(&state[keyPath: path], of: resource, at: now) }
         }
+        if poller.lastCapabilities?.recordsTimeline != true {
+            state.clusterLog = observer.log
+            let interval =
+                poller.care.hasLeaders ? PollingLimits.leadershipInterval : poller.effectiveInterval(.leadership)
+            state.clusterLog.precision = interval / .milliseconds(1)
+            if let probe = state.probe, !probe.nodes.isEmpty {
+                state.clusterLog.clients = .init(
+                    confirmed: probe.confirmed, lost: probe.lost, duplicated: probe.duplicated)
+            }
+        }
         if poller.care.hasLeaders {
             let isLate = !poller.isPaused && membersReadAt.map { now - $0 > .seconds(10) } == true
-            state.leadership = Sample(value: leadershipLog.leaderships, sampledAt: membersReadAt, isStale: isLate)
+            state.leadership = Sample(value: observer.leaderships, sampledAt: membersReadAt, isStale: isLate)
             state.leadershipRequestedFor = poller.watched
         }
         if state.queues.value == nil { forgetCounts() }

@@ -14,7 +14,7 @@ extension Resource {
             let overview = try await call.endpoint.overview()
             return recounts ? try await overview.recounted(at: call.endpoint) : overview
         } keep: { core, overview, now in
-            core.see(overview.node, at: core.poller.endpoint)
+            core.identify(overview.node, at: core.poller.endpoint)
             core.tell(.overview(overview), at: now)
             core.state.overview.value = core.state.history.record(overview, at: now)
             // Counts from the management API come seldom, so the rows are read as often as the overview.
@@ -63,7 +63,7 @@ extension Resource {
             var queue: QueueInfo = answer
             // RabbitMQ 4.3 still reports a classic queue as running after its node went down.
             let home = queue.node.flatMap { core.state.cluster[$0] }
-            if home?.isServing == false, !queue.isReplicated { queue.state = "down" }
+            if home?.isAway == true, home?.state != .minority, !queue.isReplicated { queue.state = "down" }
             let isListed = core.state.queues.value?.items.contains { $0.id == queue.id } == true
             core.state.queue.value = core.state.history.record(detail: queue, at: now, asPoint: !isListed)
         }

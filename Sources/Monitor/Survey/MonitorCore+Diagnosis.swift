@@ -48,7 +48,7 @@ extension MonitorCore {
     /// Gives the diagnosis a reading of the survey or of a panel.
     mutating func tell(_ reading: Reading, at now: Duration) {
         guard examination != nil else { return }
-        if reading.source == .queues, state.evidence.isDivided {
+        if reading.source == .queues, state.cluster.isDivided {
             return tell(.failed(.queues, reason: "nodes that contradict each other answer at this address"), at: now)
         }
         if case .overview(let overview) = reading { poller.survey?.isScreened = overview.hasManyQueues }
@@ -69,7 +69,7 @@ extension MonitorCore {
         if failure != known.1 { news.append(.contact(failure: failure)) }
         let (nodes, error) = (state.nodeReports, state.nodes.error.flatMap { $0.isUnanswered ? nil : $0 })
         if let nodes, nodes != known.2 || error == nil && known.3 != nil { news.append(.nodes(nodes)) }
-        if let error, error != known.3 { news.append(.failed(.nodes, reason: error.message)) }
+        if let error, error != known.3 || nodes != known.2 { news.append(.failed(.nodes, reason: error.message)) }
         guard !news.isEmpty else { return }
         examination?.traits = traits
         examination?.contactFailure = failure
@@ -90,15 +90,10 @@ extension MonitorCore {
 }
 
 extension MonitorState {
-    /// Nil before the first list of nodes.
+    /// Nil before the first answer about the nodes.
     var nodeReports: [NodeReport]? {
-        guard let listed = nodes.value else { return nil }
-        let cuts = cutLinks
-        return clusterNodes.map { node in
-            NodeReport(
-                listed.first { $0.name == node.name } ?? NodeInfo(name: node.name), state: node.state,
-                since: node.since.map { $0 / 1_000 },
-                cutFrom: cuts.filter { $0.between.first == node.name }.compactMap(\.between.last))
-        }
+        guard nodes.value != nil || !cluster.nodes.isEmpty else { return nil }
+        // The clock of Warren's own timeline is not that of the diagnosis.
+        return NodeReport.all(in: cluster, listed: nodes.value ?? [], areDated: clusterLog.isPolled)
     }
 }

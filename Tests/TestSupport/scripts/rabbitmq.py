@@ -16,8 +16,8 @@ oldest first.
 
 The nodes of a cluster are named rabbit1@localhost and so on. They may be killed, and this one does it too: the line
 `kill 2` on standard input kills the second node's processes (answer: `killed 2`), `start 2` starts it again with its
-data on its ports (answer, once it accepts connections: `started 2 pid=PID`). `drain 2` puts it into maintenance mode,
-`alarm 2` raises its memory alarm and `clear 2` ends that (answer: `done 2`).
+data on its ports (answer, once it accepts connections: `started 2 pid=PID`). `empty 2` starts it without its data and
+without peer discovery, and `upgrade 2` with the last of the releases, which may be one more than the nodes. The other commands are the keys of CALLS, such as `drain 2`; their answer is `done 2`.
 """
 
 import argparse
@@ -40,10 +40,17 @@ ANSWER_SECONDS = 30
 POLL_SECONDS = 0.1
 ATTEMPTS = 3
 RESERVED = []
+# Erlang expressions about the node N.
 CALLS = {
-    "drain": "rabbit_maintenance, drain, []",
-    "alarm": "vm_memory_monitor, set_vm_memory_high_watermark, [{absolute, 1}]",
-    "clear": "vm_memory_monitor, set_vm_memory_high_watermark, [0.6]",
+    "drain": "rpc:call(N, rabbit_maintenance, drain, [])",
+    "revive": "rpc:call(N, rabbit_maintenance, revive, [])",
+    "alarm": "rpc:call(N, vm_memory_monitor, set_vm_memory_high_watermark, [{absolute, 1}])",
+    "clear": "rpc:call(N, vm_memory_monitor, set_vm_memory_high_watermark, [0.6])",
+    "stop-app": "rpc:call(N, rabbit, stop, [])",
+    "start-app": "rpc:call(N, rabbit, start, [])",
+    "forget": "rpc:call(rabbit1@localhost, rabbit_db_cluster, forget_member, [N, false])",
+    "join": "rpc:call(N, rabbit_db_cluster, join, [rabbit1@localhost, disc])",
+    "grow": "begin rpc:call(rabbit1@localhost, rabbit_quorum_queue, grow, [N, <<>>, <<>>, all]), ok end",
 }
 
 
@@ -258,6 +265,7 @@ class Cluster:
         for release in releases:
             release.write_launchers(programs(data, release))
         self.programs = programs(data, releases[0])
+        self.newest = releases[-1]
         releases += releases[-1:] * arguments.nodes
         plugins = arguments.plugins.split(",") if arguments.plugins else []
         ports = free_ports(2 * arguments.nodes)
@@ -310,14 +318,20 @@ class Cluster:
                     node.kill()
                     starting.pop(number, None)
                     print(f"killed {number}", flush=True)
-                elif verb == "start":
+                elif verb in ("start", "upgrade"):
                     node.kill()
+                    node.release = self.newest if verb == "upgrade" else node.release
                     self.begin(node)
+                    starting[number] = node
+                elif verb == "empty":
+                    node.kill()
+                    shutil.rmtree(node.inside("mnesia"))
+                    node.start(self.home, self.epmd_port, [])
                     starting[number] = node
                 else:
                     subprocess.run(
                         [f"{self.programs}/erl", "-noshell", "-hidden", "-sname", "order@localhost", "-eval",
-                         f"ok = rpc:call('{node.name}', {CALLS[verb]}), halt()."],
+                         f"N = '{node.name}', ok = {CALLS[verb]}, halt()."],
                         env={**os.environ, "HOME": self.home, "ERL_EPMD_PORT": str(self.epmd_port)}, cwd=self.home,
                         stdin=subprocess.DEVNULL, stdout=sys.stderr, check=True)
                     print(f"done {number}", flush=True)

@@ -108,7 +108,7 @@ struct EventsPanel: Panel {
 
     static func afterEvent(_ state: inout ConsoleState) -> [Effect] {
         let monitor = state.liveMonitor
-        guard state.playback == nil, monitor.overview.value != nil || monitor.cluster.isAsked,
+        guard state.playback == nil, monitor.overview.value != nil || !monitor.cluster.nodes.isEmpty,
             monitor.time != state[Self.self].seenAt
         else {
             return []
@@ -120,23 +120,25 @@ struct EventsPanel: Panel {
             own.add([LoggedEvent(time: state.wallTime, kind: .console, level: .plain, subject: "console", text: text)])
         }
         own.seenAt = monitor.time
-        own.see(monitor.recording)
+        own.see(monitor.clusterLog)
         own.see(monitor)
         state[Self.self] = own
         if state.panel == .events, own.dropped + own.events.count > count { state.updateList(of: .events) }
         return []
     }
 
-    private mutating func see(_ recording: FailoverRecording) {
+    private mutating func see(_ recording: ClusterLog) {
         // A later answer may repeat an event with more text.
         let keys = recording.events.map {
-            ClusterTimeline.Event(at: $0.at, kind: $0.kind, node: $0.node, queue: $0.queue)
+            ClusterTimeline.Event(
+                at: $0.at, kind: $0.kind, node: $0.node, queue: $0.queue, state: $0.state, fault: $0.fault)
         }
         add(
             zip(keys, recording.events).filter { !told.contains($0.0) }.map { _, event in
                 LoggedEvent(
-                    time: recording.wallClock(at: event.at), kind: event.queue == nil ? .node : .leader,
-                    level: LoggedEvent.Level(rawValue: event.kind.role.rawValue) ?? .plain, subject: event.subject,
+                    time: recording.wallClock(at: event.at),
+                    kind: event.queue != nil ? .leader : event.node.isEmpty ? .console : .node,
+                    level: LoggedEvent.Level(rawValue: event.role.rawValue) ?? .plain, subject: event.subject,
                     text: event.words)
             })
         if !keys.isEmpty { told = Set(keys) }
@@ -155,8 +157,10 @@ struct EventsPanel: Panel {
             add([ended, begun].compactMap { $0 })
         }
         guard log.revision != revision else { return }
-        // The timeline of the cluster tells of nodes that go down, and more exactly.
-        let (open, known) = (log.open.filter { $0.severity > .info && $0.kind != .nodeDown }, problems)
+        // The log of the cluster tells of nodes and links, and more exactly.
+        let (open, known) = (
+            log.open.filter { $0.severity > .info && ![.nodeDown, .partition].contains($0.kind) }, problems
+        )
         (revision, problems) = (
             log.revision, Dictionary(open.map { ($0.key, max($0.severity, known[$0.key] ?? .info)) }) { $1 }
         )

@@ -1,3 +1,4 @@
+import Diagnosis
 import DrillModel
 import ManagementModel
 import Monitor
@@ -13,7 +14,9 @@ enum ClusterStrip {
     static func height(_ state: ConsoleState, _ size: Size) -> Int {
         let (cluster, probe) = (state.monitor.cluster, state.monitor.probe)
         let isNeeded = size.rows >= 32 || cluster.nodes.contains { $0.state != .running }
-        guard probe != nil || cluster.isAsked && isNeeded, size.columns >= 60 else { return 0 }
+        guard probe != nil || cluster.isAsked && cluster.nodes.count > 1 && isNeeded, size.columns >= 60 else {
+            return 0
+        }
         let height = max(cluster.isAsked ? cluster.nodes.count : 0, probe?.nodes.count ?? 0, 1) + 4
         return size.rows - height >= minRest ? height : 0
     }
@@ -55,15 +58,16 @@ enum ClusterStrip {
             let name = TextWidth.cutMiddle(names.fit(node.name, 0), cell - 1)
             canvas.put(name, .header, column: start + place * cell, row: 0)
             canvas.put(name, node.state.role, column: 0, row: place + 1)
+            let contact = cluster.contacts[node.name]
             let (answer, role): (String, ThemeRole) =
-                switch cluster.heartbeat(of: node.name) {
-                case (.answers, let time)?: ("yes, \(FailoverWords.span(time))", .text)
-                case (let other, _)?: (other.rawValue, .critical)
+                switch contact?.heartbeat {
+                case .answers?: ("yes, \(FailoverWords.span(contact?.replyTime ?? 0))", .text)
+                case let other?: (other.rawValue, .critical)
                 case nil: ("not asked", .dim)
                 }
             canvas.put(answer, role, column: cell, row: place + 1)
             for (column, other) in cluster.nodes.enumerated() {
-                let sees = cluster.sees(node.name, other.name)
+                let sees = contact?.reaches[other.name]
                 let word = other.name == node.name ? "·" : sees.map { $0 ? "yes" : "no" } ?? Figures.notProvided
                 canvas.put(
                     word, sees.map { $0 ? .good : .critical } ?? .dim, column: start + column * cell, row: place + 1)
@@ -75,8 +79,13 @@ enum ClusterStrip {
 
     private static func summary(_ cluster: Cluster) -> (String, ThemeRole) {
         if let partition = cluster.partition { return ("Partition: " + partition, .critical) }
-        let count = "\(cluster.nodes.count(where: \.isServing)) of \(cluster.nodes.count) serve"
-        return cluster.hasMajority ? ("\(count): a majority", .dim) : ("\(count): no majority", .critical)
+        if let ends = cluster.cutLinks.first?.between {
+            return ("Cut link: " + ends.joined(separator: " – "), .critical)
+        }
+        let count = "\(cluster.servingCount) of \(cluster.nodes.count) serve"
+        if cluster.lacksMajority { return ("\(count): no majority", .critical) }
+        return cluster.nodes.count(where: \.isServing) * 2 > cluster.nodes.count
+            ? ("\(count): a majority", .dim) : (count, .warning)
     }
 
     private static func drawEvidence(_ cluster: Cluster, _ state: ConsoleState, _ canvas: inout Canvas) {
@@ -86,15 +95,15 @@ enum ClusterStrip {
         }
         if let note = state.heldListsNote { texts.append((note, .warning)) }
         for (isAsked, words) in [
-            (true, "Answering us: "), (false, "Known only from the others, because no URL names them: "),
+            (true, "Answering us: "), (false, "Known only from the others, because no address is known to be theirs: "),
         ] {
             let names = cluster.nodes.filter {
-                !troubled.contains($0) && (cluster.heartbeat(of: $0.name) != nil) == isAsked
+                !troubled.contains($0) && (cluster.contacts[$0.name]?.heartbeat != nil) == isAsked
             }.map(\.name)
             if !names.isEmpty { texts.append((words + names.joined(separator: ", ") + ".", isAsked ? .good : .dim)) }
         }
-        if !state.monitor.hasMemberReports {
-            texts.append(("No quorum queue reports its members, so a partition takes a minute to show.", .dim))
+        if !state.monitor.hasMemberReports, troubled.isEmpty {
+            texts.append(("No quorum queue reports its members, so a partition takes longer to show.", .dim))
         }
         var row = 0
         for (text, role) in texts where row < canvas.size.rows {
@@ -160,6 +169,9 @@ extension ProbeReading.Line {
 }
 
 extension Cluster {
+    /// How many nodes serve; "?" if the state of one is not known.
+    var servingCount: String { hasUnknownNodes ? "?" : "\(nodes.count(where: \.isServing))" }
+
     /// The sides of a partition: "mq-1 | mq-2 mq-3". Nil without one.
     var partition: String? { sides.isEmpty ? nil : sides.map { $0.joined(separator: " ") }.joined(separator: " | ") }
 }
@@ -174,12 +186,16 @@ extension ConsoleState {
         String(FailoverWords.clock(seconds, offset: settings.utcOffset).prefix(withTenths ? 10 : 8))
     }
 
-    /// Why the lists are old while a node is silent; nil at any other time.
+    /// Why the lists are old while a node is silent or stray; nil at any other time.
     var heldListsNote: String? {
-        guard monitor.evidence.hasHangingLists else { return nil }
+        guard monitor.cluster.hasHangingLists || monitor.cluster.isDivided else { return nil }
         let age = monitor.queues.age(at: viewedAt).map { ", so the figures are \(Figures.wholeAge($0)) old" } ?? ""
         let depths = monitor.depthsReadAt.map {
             " Depths come from Prometheus, \(Figures.wholeAge(max(.zero, viewedAt - $0))) old."
+        }
+        guard monitor.cluster.hasHangingLists else {
+            return
+                "Nodes that contradict each other answer at this address, and no list is read\(age). Connect to one node."
         }
         return "RabbitMQ answers no list while it waits for a node\(age).\(depths ?? "")"
     }

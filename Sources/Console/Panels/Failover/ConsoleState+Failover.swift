@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -14,24 +15,13 @@ extension ConsoleState {
         failover.timeline(monitor, width: FailoverView.cellCount(size))
     }
 
-    /// The ``brief(_:)`` of each node that does not serve.
-    var downNodes: [String] { monitor.clusterNodes.filter { !$0.isServing }.map(brief) }
-
-    /// A node and its state, with the time since a failure if known: "warren2 down 7.0s", "rabbit@mq-2 silent >12s".
+    /// A node and its state, with its age if that is known: "warren2 down 7.0s", "rabbit@mq-2 silent >12s".
     func brief(_ node: ClusterNode) -> String {
-        let recording = monitor.recording
-        let word = node.state == .crashed ? "down" : node.state.rawValue
-        if let since = node.since, node.state != .running {
-            return "\(node.name) \(word) \(Figures.wholeAge(max(.zero, viewedAt - Duration(recorded: since))))"
-        }
-        let left = recording.events.last {
-            $0.node == node.name && $0.queue == nil && [.nodeDown, .cut, .minority].contains($0.kind) && !node.isServing
-        }
-        // A poll detected it later than it happened, so the node may have been down for longer.
-        let since = left.map {
-            ($0.notBefore == nil ? " " : " >") + Figures.age(Duration(recorded: recording.now - $0.at))
-        }
-        return "\(node.name) \(word)\(since ?? "")"
+        let (log, name) = (monitor.clusterLog, "\(node.name) \(node.state == .crashed ? "down" : node.state.rawValue)")
+        guard let since = node.since, node.state != .running else { return name }
+        guard log.isPolled else { return "\(name) \(Figures.age(Duration(recorded: log.now - since)))" }
+        let isExact = node.notBefore.map { since - $0 < 3_000 } == true
+        return "\(name) \(isExact ? "" : ">")\(Figures.wholeAge(max(.zero, viewedAt - Duration(recorded: since))))"
     }
 
     // MARK: Faults
@@ -39,21 +29,21 @@ extension ConsoleState {
     /// The node for a fault: the selected one, or on the Failover panel the one that the loss hit.
     var faultTarget: String? {
         if let node = target(as: { .node($0.name) }) { return node.name }
-        let loss = failover.frozen?.loss ?? monitor.recording.losses.last
+        let loss = failover.frozen?.loss ?? monitor.clusterLog.losses.last
         guard let name = loss?.cause.node, panel == .failover else { return nil }
         // If the lost node is up again, suggest the leader of the selected queue instead; the menu offers the others.
-        return monitor.clusterNodes.contains { $0.name == name && !$0.isServing } ? name : leaderInFocus ?? name
+        return monitor.cluster.nodes.contains { $0.name == name && !$0.isServing } ? name : leaderInFocus ?? name
     }
 
     /// The node that leads the selected queue: a fault there has the most effect.
     private var leaderInFocus: String? {
         let id = failover.target(monitor)
-        return monitor.recording.queues.first { $0.id == id }?.leader
+        return monitor.clusterLog.queues.first { $0.id == id }?.leader
     }
 
     /// Asks for confirmation of the action that repairs a node.
     mutating func repair() -> [Effect] {
-        let nodes = monitor.clusterNodes
+        let nodes = monitor.cluster.nodes
         let links = (monitor.faults.value?.links ?? []).filter { $0.isCut || $0.slowMilliseconds > 0 }
         let isFaulty = { (name: String) in
             nodes.contains { $0.name == name && !$0.isServing } || links.contains { $0.between.contains(name) }
@@ -67,7 +57,7 @@ extension ConsoleState {
         let hasFaultyLink = links.contains { $0.between.contains(name) }
         switch node.state {
         case .paused: return confirm(.inject(.node(name, .resume)))
-        case .running, .draining, .minority, .starting, .cutOff:
+        case .running, .draining, .minority, .starting, .cutOff, .stray, .degraded, .unknown:
             return confirm(.inject(.node(name, hasFaultyLink ? .heal : .restart)))
         case .crashed, .down, .stopped, .silent: return confirm(.inject(.node(name, .restart)))
         }
@@ -83,9 +73,9 @@ extension ConsoleState {
 
     /// Announces a loss in a status message, unless the Failover panel is open.
     mutating func followLoss() {
-        let newest = monitor.recording.losses.last
+        let newest = monitor.clusterLog.losses.last
         guard let announced = failover.announcedLoss else {
-            if !monitor.recording.isEmpty { failover.announcedLoss = newest?.at ?? -.infinity }
+            if !monitor.clusterLog.isEmpty { failover.announcedLoss = newest?.at ?? -.infinity }
             return
         }
         // The recording began again and has another clock.
@@ -107,7 +97,7 @@ extension ConsoleState {
 
     /// The text for a loss: the queues that it hit, or else the node.
     private func words(of loss: Loss) -> String {
-        let hit = monitor.recording.events.filter { $0.at >= loss.at && $0.queue != nil }
+        let hit = monitor.clusterLog.events.filter { $0.at >= loss.at && $0.queue != nil }
         func names(_ kind: ClusterTimeline.Event.Kind) -> (text: String, count: Int)? {
             var names: [String] = []
             for event in hit where event.kind == kind && !names.contains(event.subject) { names.append(event.subject) }
@@ -121,7 +111,7 @@ extension ConsoleState {
         if let gone = names(.unavailable) {
             return "\(gone.text) \(gone.count == 1 ? "is" : "are") down with \(loss.cause.node)"
         }
-        let state = monitor.recording.nodes.first { $0.name == loss.cause.node }?.state
+        let state = monitor.clusterLog.nodes.first { $0.name == loss.cause.node }?.state
         return "\(loss.cause.subject) \(loss.verb(state))"
     }
 

@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -76,7 +77,7 @@ enum FailoverEventsView {
         let person = width >= 100 ? state.injector(of: event.event).map { " (\($0))" } ?? "" : ""
         let left = max(1, width - column - 1)
         canvas.put(
-            TextWidth.cutEnd(names.fit(event.text + person, left), left), event.event.kind.role, column: column,
+            TextWidth.cutEnd(names.fit(event.text + person, left), left), event.event.role, column: column,
             row: row)
         if isSelected {
             canvas.restyle(Rect(column: 0, row: row, columns: width, rows: 1), .selection)
@@ -84,14 +85,16 @@ enum FailoverEventsView {
     }
 }
 
-extension ClusterTimeline.Event.Kind {
+extension ClusterTimeline.Event {
     /// The colour of the event: failure, recovery or other.
     var role: ThemeRole {
-        switch self {
-        case .nodeDown, .minority, .cut, .unavailable, .dataLost: .critical
-        case .leaderLost, .mirrorLost, .drained: .warning
+        switch kind {
+        case .nodeDown: state?.role ?? .critical
+        case .minority, .cut, .unavailable, .dataLost, .split: .critical
+        case .leaderLost, .mirrorLost, .drained, .restarted: .warning
         case .nodeServing, .healed, .leaderElected, .promoted, .available, .caughtUp: .good
-        case .nodeUp: .text
+        case .nodeUp, .joined, .removed: .text
+        case .observed: state?.role ?? .critical
         }
     }
 }

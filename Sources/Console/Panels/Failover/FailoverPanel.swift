@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -23,11 +24,11 @@ struct FailoverPanel: Panel {
 
     static func refusal(_ state: ConsoleState) -> EndpointError? {
         state.monitor.recordsTimeline
-            ? state.monitor.timeline.refusal : state.monitor.nodes.refusal ?? state.monitor.leadership.refusal
+            ? state.monitor.timeline.refusal : state.monitor.listedNodes.refusal ?? state.monitor.leadership.refusal
     }
 
     static func write(_ state: ConsoleState, to document: inout SnapshotDocument) {
-        document.add("failover", FailoverReport(state.monitor.recording, links: state.monitor.cutLinks))
+        document.add("failover", FailoverReport(state.monitor.clusterLog))
         document.add("timeline", state.monitor.timeline.value)
         document.add("faults", answer: state.monitor.faults)
         document.add("nodes", answer: state.monitor.nodes)
@@ -63,7 +64,7 @@ struct FailoverPanel: Panel {
     /// A timeline that is held. Its figures and events go on.
     struct Frozen: Sendable {
         /// The recording at the time of freezing, continued since then.
-        var recording: FailoverRecording
+        var recording: ClusterLog
         /// The loss that it shows; nil for the last seconds before it froze.
         var loss: Loss?
         /// How far the window was moved, milliseconds; negative if earlier.
@@ -105,10 +106,10 @@ struct FailoverPanel: Panel {
     private var hasExpired = false
 
     /// The recording that is drawn.
-    func recording(_ monitor: MonitorState) -> FailoverRecording { frozen?.recording ?? monitor.recording }
+    func recording(_ monitor: MonitorState) -> ClusterLog { frozen?.recording ?? monitor.clusterLog }
 
     /// The loss that is drawn unless a timeline is held; nil for live data.
-    private func dueLoss(_ recording: FailoverRecording) -> Loss? {
+    private func dueLoss(_ recording: ClusterLog) -> Loss? {
         recording.losses.last.flatMap { $0.at == seenLoss || hasExpired ? nil : $0 }
     }
 
@@ -151,7 +152,7 @@ struct FailoverPanel: Panel {
     /// whole loss, so that its confirms are kept. `isAtRest`: the picture is on the screen, and the user is not busy
     /// with a dialog or the events.
     mutating func update(_ monitor: MonitorState, width: Int, at now: Duration, isAtRest: Bool) {
-        let recording = monitor.recording
+        let recording = monitor.clusterLog
         if let selected = selection, !rows(monitor).contains(where: { $0.id == selected }) { selection = nil }
         frozen?.recording.follow(recording)
         // The clock went back: this is another cluster, or it restarted. The frozen timeline does not belong to it.
@@ -177,7 +178,7 @@ struct FailoverPanel: Panel {
 
     /// An earlier state shows its last loss for as long as it has the confirms of that time.
     mutating func lookBack(_ monitor: MonitorState) {
-        let recording = monitor.recording
+        let recording = monitor.clusterLog
         (frozen, rest) = (nil, nil)
         hasExpired = recording.losses.last.map { recording.now - $0.at > 55_000 } == true
     }
@@ -186,8 +187,8 @@ struct FailoverPanel: Panel {
 
     /// Freezes the timeline, or returns to the live view; returns whether it is frozen now.
     mutating func toggleFrozen(_ monitor: MonitorState) -> Bool {
-        guard frozen == nil, dueLoss(monitor.recording) == nil else {
-            seenLoss = monitor.recording.losses.last?.at
+        guard frozen == nil, dueLoss(monitor.clusterLog) == nil else {
+            seenLoss = monitor.clusterLog.losses.last?.at
             frozen = nil
             return false
         }
@@ -196,14 +197,14 @@ struct FailoverPanel: Panel {
     }
 
     private mutating func freeze(_ monitor: MonitorState) {
-        frozen = Frozen(recording: monitor.recording, loss: dueLoss(monitor.recording), isAutomatic: false)
+        frozen = Frozen(recording: monitor.clusterLog, loss: dueLoss(monitor.clusterLog), isAutomatic: false)
     }
 
     /// Moves the window by half its width, earlier or later; returns whether there is anything to show.
     mutating func step(_ step: Int, _ monitor: MonitorState, width: Int) -> Bool {
         let wasMoving = frozen == nil
         if wasMoving {
-            guard step < 0, !monitor.recording.isEmpty else { return false }
+            guard step < 0, !monitor.clusterLog.isEmpty else { return false }
             freeze(monitor)
         }
         guard let now = frozen else { return false }

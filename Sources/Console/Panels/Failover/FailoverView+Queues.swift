@@ -1,3 +1,4 @@
+import Diagnosis
 import DrillModel
 import ManagementModel
 import Monitor
@@ -127,6 +128,7 @@ extension FailoverView {
     private static func word(
         _ seen: FailoverTimeline.QueueLine, _ timeline: FailoverTimeline, width: Int
     ) -> (String, ThemeRole) {
+        if seen.isLeaderUnknown { return ("unknown", .warning) }
         if seen.wasDown, !seen.isInMinority, seen.leader == nil || !timeline.isLive {
             guard let time = FailoverWords.downTime(seen, precision: timeline.precision) else {
                 return ("down", .critical)

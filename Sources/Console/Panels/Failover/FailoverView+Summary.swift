@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -63,7 +64,7 @@ extension FailoverView {
     /// Draws what each node is for each queue now.
     static func drawReplicas(_ rows: [FailoverPanel.Row], _ state: ConsoleState, in area: Rect, _ canvas: inout Canvas)
     {
-        let recording = state.monitor.recording
+        let recording = state.monitor.clusterLog
         let shown = rows.prefix(max(0, TitledBox.inside(area).rows - 1))
         let note = shown.count < rows.count ? "\(shown.count) of \(rows.count) queues" : nil
         canvas.draw(TitledBox("Replicas", note: note), in: area) { canvas in
@@ -79,7 +80,9 @@ extension FailoverView {
                 let placement = placement(of: row.id, state.monitor)
                 for (place, node) in recording.nodes.enumerated() where placement.members.contains(node.name) {
                     let (word, role): (String, ThemeRole) =
-                        if !node.state.isServing || !placement.online.contains(node.name) {
+                        if node.state == .unknown {
+                            ("? unknown", .warning)
+                        } else if !node.state.isServing || !placement.online.contains(node.name) {
                             ("× offline", .critical)
                         } else if node.name == placement.leader {
                             ("● leader", .good)
@@ -96,7 +99,7 @@ extension FailoverView {
     private static func placement(
         of id: QueueID, _ monitor: MonitorState
     ) -> (leader: String?, members: [String], online: [String]) {
-        if let queue = monitor.recording.queues.first(where: { $0.id == id }) {
+        if let queue = monitor.clusterLog.queues.first(where: { $0.id == id }) {
             return (queue.leader, queue.members, queue.online)
         }
         guard let queue = monitor.queues.value?.items.first(where: { $0.id == id }) else { return (nil, [], []) }

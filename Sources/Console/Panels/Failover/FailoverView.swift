@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -50,7 +51,7 @@ enum FailoverView {
     static func layout(
         _ state: ConsoleState, _ size: Size, _ timeline: FailoverTimeline, _ queues: Int
     ) -> FailoverLayout {
-        let safe = TextWidth.wrap(state.monitor.stillSafe.shortSentence, size.columns - 2, limit: 2)
+        let safe = TextWidth.wrap(StillSafe(state.monitor.clusterLog).shortSentence, size.columns - 2, limit: 2)
         return FailoverLayout(
             size, nodes: timeline.lanes.count, queues: queues, safe: max(1, safe.count),
             hasBars: timeline.queues.contains(where: \.isMeasured))
@@ -118,7 +119,7 @@ enum FailoverView {
             return problem.map { ($0, .critical) } ?? (idleText(state), .title)
         }
         let node = loss.cause.kind == .leaderLost ? loss.cause.subject : loss.cause.node
-        let now = state.monitor.recording.nodes.first { $0.name == node }?.state
+        let now = state.monitor.clusterLog.nodes.first { $0.name == node }?.state
         let clock = FailoverWords.clock(of: loss, timeline, offset: state.settings.utcOffset)
         let person = state.injector(of: loss.cause).map { " " + $0 } ?? ""
         let room = max(8, width - 56)
@@ -133,23 +134,32 @@ enum FailoverView {
         return ("\(name) \(loss.verb(now)) \(clock)\(person)\(end ?? "")", .title)
     }
 
-    /// Names the nodes, or else the queues, that were down before the first poll.
+    /// Names the first node, link or queue that is in trouble although no failure was seen.
     private static func earlierFailure(_ state: ConsoleState) -> String? {
-        let nodes = state.monitor.clusterNodes.filter { !$0.isServing }.map(\.name)
-        let queues = state.monitor.recording.queues.filter { $0.leader == nil }.map(\.id.name)
-        guard let first = nodes.first ?? queues.first else { return nil }
-        let count = (nodes.isEmpty ? queues : nodes).count
-        let subject = count == 1 ? "\(first) is" : "\(first) and \(count - 1) more are"
-        let isPlanned = !nodes.isEmpty && state.monitor.clusterNodes.allSatisfy { $0.isServing || $0.state == .stopped }
-        return "\(subject) \(isPlanned ? "stopped" : "down") since before the console started."
+        let log = state.monitor.clusterLog
+        let nodes = log.nodes.filter { !$0.isServing && $0.state != .unknown }
+        let queues = log.queues.filter { $0.leader == nil && !$0.isLeaderUnknown(at: log.now) }
+        let troubles =
+            nodes.map { ($0.name, $0.state == .crashed ? "down" : $0.state.rawValue, $0.since) }
+            + log.linkPeriods.filter { $0.end == nil }.map {
+                ("The link " + ($0.begin.link ?? []).sorted().joined(separator: " – "), "cut", $0.from)
+            }
+        guard
+            let (name, word, since) = troubles.first
+                ?? queues.first.map({ ($0.id.name, "down", log.periods(of: $0).last?.from) })
+        else { return nil }
+        let others = (troubles.isEmpty ? queues.count : troubles.count) - 1
+        let time = since.map { state.clock(log.wallClock(at: $0)) } ?? "the console started"
+        return "\(name) is \(word) since before \(time)" + (others > 0 ? ", and \(others) more." : ".")
     }
 
     /// The text before anything has happened.
     private static func idleText(_ state: ConsoleState) -> String {
-        guard !state.monitor.recording.nodes.isEmpty else { return "No data about the cluster yet." }
-        if let node = state.monitor.clusterNodes.first(where: { $0.state == .draining }) {
+        guard !state.monitor.clusterLog.nodes.isEmpty else { return "No data about the cluster yet." }
+        if let node = state.monitor.cluster.nodes.first(where: { $0.state == .draining }) {
             return "\(node.name) is in maintenance: its members of quorum queues are stopped."
         }
+        guard !state.monitor.cluster.hasUnknownNodes else { return "The state of some nodes is not known." }
         guard state.monitor.injectsFaults else {
             return "All nodes are up. If a queue loses its leader, this panel shows it."
         }
@@ -160,8 +170,9 @@ enum FailoverView {
 
     /// Fills a canvas with what is still safe.
     static func drawSafe(_ state: ConsoleState, _ canvas: inout Canvas) {
-        let safe = state.monitor.stillSafe
-        let role: ThemeRole = safe.total > 1 && !safe.hasMajority || !safe.inMinority.isEmpty ? .critical : .text
+        let safe = StillSafe(state.monitor.clusterLog)
+        let isStopped = safe.total > 1 && state.monitor.cluster.lacksMajority || !safe.inMinority.isEmpty
+        let role: ThemeRole = isStopped ? .critical : safe.isSafe || safe.total <= 1 ? .text : .warning
         let fits = TextWidth.wrap(safe.sentence, canvas.size.columns).count <= canvas.size.rows
         put(fits ? safe.sentence : safe.shortSentence, role, &canvas)
     }

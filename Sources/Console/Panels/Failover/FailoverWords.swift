@@ -1,3 +1,4 @@
+import Diagnosis
 import Foundation
 import ManagementModel
 import Monitor
@@ -78,11 +79,21 @@ enum FailoverWords {
     /// Whether a queue has a leader, or for how long it had none: "under 1.4 s", "over 12 s". For queues whose confirms
     /// are not measured.
     static func leadership(_ line: FailoverTimeline.QueueLine) -> (String, ThemeRole) {
-        guard let time = line.leaderlessTime else { return line.leader == nil ? ("down", .critical) : ("up", .good) }
-        let least = time.least / 1_000
-        guard let most = time.most.map({ $0 / 1_000 }) else { return ("over \(seconds(least, .down)) s", .critical) }
-        if least < 0.1 { return ("under \(seconds(most, .up)) s", .warning) }
-        return ("\(seconds(least, .down))–\(seconds(most, .up)) s", .warning)
+        guard let time = line.leaderlessTime else {
+            return line.leader != nil
+                ? ("up", .good) : line.isLeaderUnknown ? ("unknown", .warning) : ("down", .critical)
+        }
+        if line.isLeaderUnknown { return ("unknown", .warning) }
+        return (
+            length(least: time.least, most: time.most), line.leader == nil && time.least >= 100 ? .critical : .warning
+        )
+    }
+
+    /// A length between two bounds in milliseconds: "3.0–5.1 s", "under 1.4 s", "over 12 s", or "unknown".
+    static func length(least: Double, most: Double?) -> String {
+        let from = seconds(least / 1_000, .down)
+        guard let to = most.map({ seconds($0 / 1_000, .up) }) else { return least < 100 ? "unknown" : "over \(from) s" }
+        return least < 100 ? "under \(to) s" : "\(from)–\(to) s"
     }
 
     /// For how long a queue was down, or has been: "6.2 s", "7.0 s…", and from polls "3.0–5.1 s". Nil if that is not known.
@@ -90,7 +101,7 @@ enum FailoverWords {
         guard let time = line.downTime else { return nil }
         guard let most = time.most else { return lasting(time.least) }
         if precision < 100 { return span(most) }
-        return "\(seconds(time.least / 1_000, .down))–\(seconds(most / 1_000, .up)) s"
+        return length(least: time.least, most: most)
     }
 
     /// Seconds in up to four cells, rounded up or down so that a bound stays correct.
@@ -107,8 +118,8 @@ enum FailoverWords {
         case .stopped: return ("stopped", .warning)
         case .draining: return ("draining", .warning)
         case .paused: return ("paused", .critical)
-        case .starting: return ("starting", .warning)
-        case .minority, .silent, .cutOff: return (lane.state.rawValue, .critical)
+        case .starting, .degraded, .unknown: return (lane.state.rawValue, .warning)
+        case .minority, .silent, .cutOff, .stray: return (lane.state.rawValue, .critical)
         case .running: break
         }
         switch lane.phase {

@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -23,7 +24,7 @@ struct FaultMenu: Dialog {
 
     /// A menu for a node; by default for the first one that is not up, or else the first. Nil if no node is known.
     init?(_ monitor: MonitorState, node: String?) {
-        nodes = monitor.clusterNodes
+        nodes = monitor.cluster.nodes
         guard !nodes.isEmpty else { return nil }
         links = monitor.faults.value?.links ?? []
         place = nodes.firstIndex { $0.name == node } ?? nodes.firstIndex { !$0.isServing } ?? 0

@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 
@@ -17,26 +18,22 @@ struct ClusterSnapshot: Hashable, Sendable {
     static func read(
         _ endpoint: any Inspecting, for fault: Fault? = nil
     ) async throws(EndpointError) -> ClusterSnapshot {
-        var monitor = MonitorState(endpoints: [endpoint.address])
-        monitor.capabilities = try await endpoint.capabilities()
+        var faults: FaultState?
         // A remote endpoint can request faults, but only the capabilities tell whether its broker supports them.
-        if monitor.injectsFaults, let endpoint = endpoint as? any FaultInjecting {
-            monitor.faults.value = try await endpoint.faults()
+        if try await endpoint.capabilities().injectsFaults {
+            faults = try await (endpoint as? any FaultInjecting)?.faults()
         }
+        var nodes = faults?.nodes.map { ClusterNode(name: $0.name, state: $0.state) } ?? []
         var page = Page<QueueInfo>(whole: [])
         do throws(EndpointError) {
-            monitor.nodes.value = try await endpoint.nodes()
+            if faults == nil { nodes = try await endpoint.nodes().map { ClusterNode(name: $0.name, state: $0.state) } }
             page = try await endpoint.queues(QueuePageRequest(pageSize: queueLimit))
         } catch {
             // A cluster in which no node serves may list nothing, and its nodes must still be restarted.
-            guard let nodes = monitor.faults.value?.nodes, !nodes.contains(where: \.state.isServing) else {
-                throw error
-            }
-            monitor.nodes.value = nodes.map { NodeInfo(name: $0.name) }
+            guard faults != nil, !nodes.contains(where: \.isServing) else { throw error }
         }
         let reading = ClusterSnapshot(
-            queues: page.items, queueCount: page.totalCount, nodes: monitor.clusterNodes,
-            links: monitor.faults.value?.links ?? [])
+            queues: page.items, queueCount: page.totalCount, nodes: nodes, links: faults?.links ?? [])
         for name in fault?.nodes ?? [] where !reading.nodes.contains(where: { $0.name == name }) {
             throw .notFound("node '\(name)'")
         }
@@ -79,6 +76,11 @@ struct ClusterSnapshot: Hashable, Sendable {
         add(
             impact.unavailable, "has no replica and is unavailable until the node is back.",
             "have no replicas and are unavailable until the node is back.")
+        if case .node(_, let kind) = fault, [.crash, .powerLoss, .restart].contains(kind) {
+            add(
+                impact.transient, "is not durable, and is lost with its messages.",
+                "are not durable, and are lost with their messages.")
+        }
         if impact.isHarmless {
             sentences.append(fault.isRepair ? fault.repairSentence : "No queue stops and none loses its leader.")
         }

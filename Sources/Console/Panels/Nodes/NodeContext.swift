@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 
@@ -22,6 +23,9 @@ struct NodeContext: Hashable, Sendable {
     private var queues: [QueueInfo]?
     private var lags: [String: Int] = [:]
     private var faults: [FaultState.Link]?
+    private(set) var injectsFaults = false
+    /// The nodes of which some link is not known to work.
+    private var unconfirmed: Set<String> = []
     /// Whether all queues were counted: no filter and no missing permission hides any.
     private(set) var isWhole = true
 
@@ -37,7 +41,9 @@ struct NodeContext: Hashable, Sendable {
         for queue in monitor.leadership.value ?? [] {
             for (node, entries) in queue.lag { lags[node] = max(lags[node] ?? 0, entries) }
         }
-        if monitor.injectsFaults { faults = monitor.faults.value?.links }
+        injectsFaults = monitor.injectsFaults
+        faults = injectsFaults ? monitor.faults.value?.links : cluster.isAsked ? cluster.cutLinks : nil
+        unconfirmed = Set(cluster.unconfirmedLinks.joined()).union(cluster.nodes.filter { !$0.isServing }.map(\.name))
     }
 
     static func isWhole(_ monitor: MonitorState) -> Bool {
@@ -52,6 +58,9 @@ struct NodeContext: Hashable, Sendable {
 
     /// How the state of a node is known; nil if there is nothing to explain.
     func evidence(of node: String) -> String? { nodes[node].flatMap { $0.evidence.isEmpty ? nil : $0.evidence } }
+
+    /// Whether its state rests only on what another node says of it.
+    func isHearsay(_ node: String) -> Bool { nodes[node]?.seenFrom != nil }
 
     /// The queues that it leads and holds; nil if no queues are loaded.
     func roles(of node: String) -> Roles? {
@@ -85,8 +94,9 @@ struct NodeContext: Hashable, Sendable {
 
     /// The same as one text; "ok" without any, unless the node is down.
     func linkWords(of node: NodeInfo) -> String? {
-        faultyLinks(of: node.name).map {
-            $0.isEmpty ? (node.running == false ? "down" : "ok") : $0.joined(separator: ", ")
-        }
+        guard let links = faultyLinks(of: node.name) else { return nil }
+        guard links.isEmpty else { return links.joined(separator: ", ") }
+        guard injectsFaults else { return unconfirmed.contains(node.name) ? nil : "ok" }
+        return node.running == false ? "down" : "ok"
     }
 }

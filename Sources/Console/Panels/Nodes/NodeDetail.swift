@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 
@@ -23,7 +24,7 @@ extension ObjectDetail {
         add("links", context.linkWords(of: node), context.faultyLinks(of: node.name)?.first == nil ? .text : .critical)
         if let sides = context.partition {
             add("partition", sides, .critical)
-        } else {
+        } else if node.hasFigures || !node.partitions.isEmpty {
             add(
                 "partitioned from", node.partitions.isEmpty ? "none" : node.partitions.joined(separator: ", "),
                 node.partitions.isEmpty ? .text : .critical)

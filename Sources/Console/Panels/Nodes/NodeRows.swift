@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -33,7 +34,7 @@ enum NodeRows {
         .field("running", "whether it is up", flag: \.info.running),
         .text(
             "STATE", 8, 0,
-            "running, draining, stopped (on purpose), starting, silent, cut off, minority, paused, crashed, down",
+            "running, draining, stopped (on purpose), starting, silent, cut off, minority, stray, degraded, paused, crashed, down, unknown",
             \.state?.rawValue
         ).styled(\.state?.role),
         .text(
@@ -125,18 +126,26 @@ enum NodeWords {
         case .crashed:
             return "crashed: its classic queues are unavailable until it restarts."
         case .paused: return "frozen: the other nodes treat it as down until it resumes."
-        case .minority: return "cannot reach a majority of the nodes: it has closed all client connections."
+        case .minority:
+            return "in a minority: it \(context.evidence(of: node.name) ?? "has closed all client connections")."
+        case let state? where [.stray, .degraded, .unknown].contains(state):
+            return "\(state.rawValue): it \(context.evidence(of: node.name) ?? "is in no recent answer")."
         case .starting: return "starting: it accepts clients once it has caught up."
+        case .down where context.isHearsay(node.name):
+            return "down: it \(context.evidence(of: node.name) ?? "is missing")."
         case .down: return "down: its classic queues are unavailable until it is back."
         case .stopped: return "stopped on purpose: its classic queues are unavailable until it is back."
         case .silent: return "silent: it \(context.evidence(of: node.name) ?? "does not answer")."
+        case .cutOff where context.partition == nil || !node.partitions.isEmpty:
+            return "cut off: it \(context.evidence(of: node.name) ?? "does not reach the others")."
         case .cutOff:
             return
                 "cut off\(context.partition.map { " (partition: \($0))" } ?? ""): its clients wait, and get no confirms."
-        case .running, .draining, nil: break
+        default: break
         }
         if let links = context.faultyLinks(of: node.name), !links.isEmpty {
-            return "faulty links: \(links.joined(separator: ", ")). The fault menu can heal them."
+            return "faulty links: \(links.joined(separator: ", "))."
+                + (context.injectsFaults ? " The fault menu can heal them." : "")
         }
         if node.memAlarm == true {
             return "memory is over its limit: publishers are blocked until consumers free some."
@@ -152,7 +161,7 @@ enum NodeWords {
             return "in maintenance: it takes no clients, and its quorum members are stopped."
         }
         if let evidence = context.evidence(of: node.name) { return "up: it \(evidence)." }
-        return node.hasFigures ? "up, no alarm." : "up; the broker reports no statistics."
+        return node.hasFigures ? "up, no alarm." : "up; the broker has reported no statistics."
     }
 }
 
@@ -161,8 +170,8 @@ extension ClusterNode.State {
     var role: ThemeRole {
         switch self {
         case .running: .text
-        case .draining, .stopped: .warning
-        case .minority, .starting, .paused, .crashed, .down, .silent, .cutOff: .critical
+        case .draining, .stopped, .starting, .degraded, .unknown: .warning
+        case .minority, .paused, .crashed, .down, .silent, .cutOff, .stray: .critical
         }
     }
 }
@@ -170,4 +179,15 @@ extension ClusterNode.State {
 extension NodeInfo {
     /// Whether the broker gives figures of the node. Without them its alarms are unknown.
     var hasFigures: Bool { memAlarm != nil || memUsed != nil }
+}
+
+extension MonitorState {
+    /// The list of nodes, and by their names alone the nodes that only other answers have shown.
+    var listedNodes: Sample<[NodeInfo]> {
+        let others = cluster.nodes.filter { node in nodes.value?.contains { $0.name == node.name } != true }
+        guard cluster.isAsked, !others.isEmpty else { return nodes }
+        let all = (nodes.value ?? []) + others.map { NodeInfo(name: $0.name) }
+        return Sample(
+            value: all.sorted { $0.name < $1.name }, sampledAt: nodes.sampledAt ?? time, isStale: nodes.isStale)
+    }
 }

@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -12,8 +13,8 @@ struct NodesPanel: Panel {
     static let actions = PanelActions(both: [.rebalance, .faultMenu, .restartNode])
 
     static let listing: Listing? = Listing(
-        "node", NodeRows.columns, items: { $0.monitor.nodes.page() }, ref: { .node($0.name) },
-        objects: { $0.monitor.clusterNodes.map { .node($0.name) } }, unlisted: { _ in nil },
+        "node", NodeRows.columns, items: { $0.monitor.listedNodes.page() }, ref: { .node($0.name) },
+        objects: { $0.monitor.cluster.nodes.map { .node($0.name) } }, unlisted: { _ in nil },
         rows: { NodeRows.rows($0, $1.monitor) })
 
     static func write(_ state: ConsoleState, to document: inout SnapshotDocument) {
@@ -22,7 +23,7 @@ struct NodesPanel: Panel {
     }
 
     static func detail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDetail? {
-        let node = state.monitor.nodes.value?.first { $0.name == ref.id.name }
+        let node = state.monitor.listedNodes.value?.first { $0.name == ref.id.name }
         return node.map { ObjectDetail($0, NodeContext(state.monitor), stop: StopAnswer(ref.id.name, state.monitor)) }
     }
 

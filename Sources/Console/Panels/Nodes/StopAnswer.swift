@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 
@@ -10,11 +11,13 @@ struct StopAnswer: Sendable {
 
     var text: String { "\(word): \(reason)" }
 
-    /// Nil for a node that does not serve or is the only one, and while the queues are not loaded.
+    /// Nil for a node that is away or is the only one.
     init?(_ node: String, _ monitor: MonitorState) {
-        let nodes = monitor.clusterNodes
-        guard nodes.count > 1, monitor.cluster[node]?.isServing == true, let page = monitor.queues.value else {
-            return nil
+        let nodes = monitor.cluster.nodes
+        guard nodes.count > 1, monitor.cluster[node]?.isAway == false else { return nil }
+        guard let page = monitor.queues.value else {
+            (word, reason, role) = ("unknown", "the queues have not been read", .warning)
+            return
         }
         let check = StopCheck(of: node, monitor)
         let impact = check.impact
@@ -38,8 +41,7 @@ struct StopAnswer: Sendable {
         } else if let doubt = check.doubt ?? partial {
             (word, reason, role) = ("unknown", doubt, .warning)
         } else if !impact.unavailable.isEmpty {
-            let stopped = Set(impact.unavailable)
-            let lost = page.items.filter { $0.durable == false && stopped.contains($0.id) }.map(\.id)
+            let (stopped, lost) = (impact.unavailable, impact.transient)
             (word, role) = ("\(Figures.count(stopped.count)) unavailable", .warning)
             reason =
                 "\(ClusterSnapshot.list(impact.unavailable)) would be unavailable until it is back"

@@ -72,7 +72,10 @@ struct TrafficLog: Sendable {
                 next += 1
             }
             if samples > 0 { return sum / samples }
-            return latest.flatMap { end - $0.totals.time <= hold ? figure($0) : nil }
+            guard let latest else { return nil }
+            // Once it is known that samples are missing, the gap begins when the first of them was due.
+            let isGap = next < points.count && points[next].totals.time - latest.totals.time > hold
+            return end - latest.totals.time <= (isGap ? hold / 3 : hold) ? figure(latest) : nil
         }
     }
 }

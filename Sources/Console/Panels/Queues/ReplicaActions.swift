@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -13,7 +14,7 @@ extension Action {
         run: { state in
             state.act(on: state.knownQueue) { state, queue in
                 let members = queue.members ?? []
-                let nodes = state.monitor.clusterNodes.map(\.name).filter { !members.contains($0) }
+                let nodes = state.monitor.cluster.nodes.map(\.name).filter { !members.contains($0) }
                 let count = members.count
                 let warning = count % 2 == 1 ? "\(count + 1) members survive no more failures than \(count)." : nil
                 return state.chooseNode(among: nodes, "Add a member of \(queue.name)", verb: "Add", warning: warning) {
@@ -77,7 +78,7 @@ extension Precondition {
 
     fileprivate static let nodeWithoutMember = QueueCheck { queue, state in
         let members = queue.members ?? []
-        return state.monitor.clusterNodes.allSatisfy { members.contains($0.name) }
+        return state.monitor.cluster.nodes.allSatisfy { members.contains($0.name) }
             ? "every node has a member already" : nil
     }.need
 
@@ -157,7 +158,7 @@ extension ConsoleState {
     /// accept no new member either. Members that are down come first, the leader last.
     fileprivate func removableMembers(of queue: QueueInfo) -> [String] {
         let members = queue.members ?? []
-        let nodesDown = monitor.clusterNodes.filter { !$0.isServing }.map(\.name)
+        let nodesDown = monitor.cluster.nodes.filter { !$0.isServing }.map(\.name)
         let up = members.filter { queue.online?.contains($0) != false && !nodesDown.contains($0) }
         func rank(_ member: String) -> Int { !up.contains(member) ? 0 : member == queue.leader ? 2 : 1 }
         return members.filter { member in up.count { $0 != member } * 2 > members.count - 1 }

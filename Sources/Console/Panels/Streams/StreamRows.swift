@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 
 /// The columns and rows of the list of streams.

@@ -10,7 +10,7 @@ struct QueueDown: Rule {
     let nodes: [String]
 
     static func find(in facts: Facts) -> [Finding] {
-        let down = Set(facts.observed.nodes.filter { !$0.state.isServing }.map(\.name))
+        let down = Set(facts.observed.nodes.filter(\.state.isAway).map(\.name))
         // A list that has hung shows queues as down when their node is back already.
         let backAt = facts.observed.nodes.filter { $0.state == .running }.compactMap(\.since).max() ?? -.infinity
         return facts.observed.queues.values.compactMap { record in

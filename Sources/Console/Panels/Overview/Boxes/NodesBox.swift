@@ -1,3 +1,4 @@
+import Diagnosis
 import ManagementModel
 import Monitor
 import Terminal
@@ -11,8 +12,8 @@ struct NodesBox: BoxView {
     private let nodes: [NodeInfo]
 
     init(_ state: ConsoleState) {
-        let nodes = state.monitor.nodes.value ?? []
-        let down = Set(state.monitor.clusterNodes.filter { !$0.isServing }.map(\.name))
+        let nodes = state.monitor.listedNodes.value ?? []
+        let down = Set(state.monitor.cluster.nodes.filter { !$0.isServing }.map(\.name))
         // A large cluster does not fit, and a node that is down must be seen.
         let first = nodes.count > 3 ? down : []
         self.state = state
@@ -34,19 +35,19 @@ struct NodesBox: BoxView {
     }
 
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
-        let all = state.monitor.clusterNodes
+        let all = state.monitor.cluster.nodes
         let broker = state.monitor.capabilities
         let facts = [
             broker?.title, broker?.user.map { "user \($0.name)" }, state.ownAMQPAddress,
             broker?.listsAllNodes == false ? "lists only the node that answers" : nil,
         ]
         return TitledBox(
-            "Nodes", count: all.isEmpty ? nil : "\(all.count(where: \.isServing)) of \(all.count) up",
+            "Nodes", count: all.isEmpty ? nil : "\(state.monitor.cluster.servingCount) of \(all.count) up",
             note: facts.compactMap { $0 }.joined(separator: " · "))
     }
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
-        if let absence = state.monitor.nodes.absence { return canvas.putEmpty(absence) }
+        if let absence = state.monitor.listedNodes.absence { return canvas.putEmpty(absence) }
         let context = NodeContext(state.monitor)
         let shown = slots.compactMap { slot in nodes.first { $0.name == slot.ref.id.name } }
         let width = slots.first?.area.columns ?? 0

@@ -1,14 +1,15 @@
 public import ManagementModel
 
-/// The recorded history of a cluster, merged from many answers: confirms and leaders of the watched queues, and events.
-/// Bounded to the last minute of confirms and a maximum number of events.
+/// What is known of a cluster, and what has happened to it: node states, cut links, elections and unavailable queues as typed
+/// events, and the confirms of the watched queues. Warren's own cluster sends these as timelines; for any other, a
+/// ``ClusterObserver`` writes them. Bounded to the last minute of confirms and a maximum number of events.
 ///
 /// ```swift
-/// var recording = FailoverRecording()
-/// recording.merge(try await endpoint.timeline(seconds: 30))
-/// let loss = recording.losses.last
+/// var log = ClusterLog()
+/// log.merge(try await endpoint.timeline(seconds: 30))
+/// let loss = log.losses.last
 /// ```
-public struct FailoverRecording: Hashable, Sendable {
+public struct ClusterLog: Hashable, Sendable {
     /// How long confirms are kept, milliseconds: twice what an endpoint keeps, so that nothing is lost between answers.
     static let span = Double(ClusterTimeline.secondsMax) * 2_000
     /// Maximum number of events.
@@ -31,62 +32,115 @@ public struct FailoverRecording: Hashable, Sendable {
         /// Nil if confirms are not measured.
         public var track: ConfirmTrack?
         /// The leaders seen, with the time from which each was seen.
-        var leaders: [Leadership] = []
+        package var leaders: [Leadership] = []
+        /// See ``ClusterTimeline/Queue/leaderlessAt``.
+        public var leaderlessAt: Double?
         /// The first confirm after the end of a full `track`, which has no room for it; see
-        /// ``FailoverRecording/follow(_:)``.
+        /// ``ClusterLog/follow(_:)``.
         var recoveredAt: Double?
 
         /// Whether several nodes hold the queue's contents.
         public var isReplicated: Bool { type != "classic" || members.count > 1 }
+        /// Whether it may have a leader although none is known: no recent answer has shown it without one.
+        public func isLeaderUnknown(at now: Double) -> Bool {
+            leaderlessAt.map { $0 == 0 || now - $0 > 12_000 } == true
+        }
         /// Whether the queue has no leader because too few of its members are up.
         public var isInMinority: Bool {
-            leader == nil && QueueLeadership.isMinority(type: type, online: online, of: members)
+            leader == nil && leaderlessAt != 0 && QueueLeadership.isMinority(type: type, online: online, of: members)
         }
     }
 
     /// The leader of a queue from a time on; nil for no leader.
-    struct Leadership: Hashable, Sendable {
-        var from: Double
-        var leader: String?
+    package struct Leadership: Hashable, Sendable {
+        package var from: Double
+        package var leader: String?
     }
 
     /// The time of the last answer, milliseconds.
     public private(set) var now: Double = 0
     /// Wall-clock time of the last answer, seconds since 1970.
     public private(set) var wallClock: Double = 0
-    /// The nodes, in the order of the last answer.
-    public private(set) var nodes: [ClusterTimeline.Node] = []
+    /// The present.
+    public var cluster = Cluster()
     /// The watched queues, in the order of the last answer.
     public private(set) var queues: [Queue] = []
     /// The events, oldest first.
     public private(set) var events: [ClusterTimeline.Event] = []
     /// The counts of Warren's own clients; nil if none run.
-    public private(set) var clients: ClusterTimeline.Clients?
+    public var clients: ClusterTimeline.Clients?
     /// The precision of the times, milliseconds: the width of a bucket, or the polling interval.
     public var precision = Double(ClusterTimeline.bucketMilliseconds)
     /// Time of the first poll, if the recording is built from polls: nothing is known of the time before. Nil if the
     /// broker records its timeline itself.
     private var firstPoll: Double?
     /// Whether the recording is built from polls. Its `clients` are then those of the probe.
-    var isPolled: Bool { firstPoll != nil }
+    public private(set) var isPolled = false
+    /// Short for `cluster.nodes`.
+    public var nodes: [ClusterNode] { cluster.nodes }
     /// Whether nothing has been recorded.
     public var isEmpty: Bool { nodes.isEmpty && queues.isEmpty && events.isEmpty }
 
     /// Creates an empty recording.
-    public init() {}
+    public init(isPolled: Bool = false) { self.isPolled = isPolled }
 
     /// Merges an answer. `isPolled`: the answer is built from polls, so nothing is known of the time before the first
     /// one.
     public mutating func merge(_ answer: ClusterTimeline, isPolled: Bool = false) {
         // The clock went back, so the cluster has restarted. Drop the old times.
-        if answer.now < now { self = FailoverRecording() }
-        now = answer.now
-        if isPolled, firstPoll == nil { firstPoll = now }
-        wallClock = answer.wallClock
-        nodes = answer.nodes
+        if answer.now < now { self = ClusterLog() }
+        self.isPolled = isPolled
+        advance(to: answer.now, wallClock: answer.wallClock)
         clients = answer.clients
         merge(answer.events)
-        queues = answer.queues.map { seen in
+        setStates(answer.nodes.map { ($0.name, $0.state) })
+        update(answer.queues)
+    }
+
+    /// Notes a time that was not observed, if an answer does not reach back to the last one. To be called before merging it.
+    package mutating func noteGap(before answer: ClusterTimeline) {
+        let reach = answer.now - Double(ClusterTimeline.secondsMax) * 1_000
+        guard now > 0, now < reach else { return }
+        append(Event(at: now, kind: .observed, node: "", state: .unknown))
+        for node in answer.nodes
+        where !answer.events.contains(where: {
+            $0.node == node.name && $0.queue == nil && $0.state(after: .running) != nil
+        }) {
+            append(Event(at: reach, kind: .observed, node: node.name, state: node.state))
+        }
+    }
+
+    /// Takes the faults that Warren's own cluster has now.
+    public mutating func merge(_ faults: FaultState) {
+        setStates(faults.nodes.map { ($0.name, $0.state) })
+        cluster.cutLinks = faults.links.filter(\.isCut)
+    }
+
+    /// Takes the states that a cluster reports of itself, and dates them by the events.
+    package mutating func setStates(_ states: [(name: String, state: ClusterNode.State)]) {
+        cluster.nodes = states.map { name, state in
+            if let known = cluster[name], known.state == state, known.since != nil { return known }
+            var node = ClusterNode(name: name, state: state)
+            if state != .running, let period = periods(ofNode: name).last, period.end == nil {
+                (node.since, node.notBefore) = (period.from, period.isBeginUnknown ? nil : period.begin.earliest)
+            }
+            return node
+        }
+    }
+
+    mutating func advance(to time: Double, wallClock: Double) {
+        (now, self.wallClock) = (time, wallClock)
+        if isPolled, firstPoll == nil || nodes.isEmpty && queues.isEmpty { firstPoll = now }
+    }
+
+    /// Adds an event, which may be dated before the last ones.
+    mutating func append(_ event: Event) {
+        events.insert(event, at: events.lastIndex { $0.at <= event.at }.map { $0 + 1 } ?? 0)
+        if events.count > Self.maxEvents { events.removeFirst() }
+    }
+
+    mutating func update(_ watched: [ClusterTimeline.Queue]) {
+        queues = watched.map { seen in
             let id = QueueID(vhost: seen.vhost, name: seen.name)
             var queue =
                 queues.first { $0.id == id }
@@ -94,11 +148,11 @@ public struct FailoverRecording: Hashable, Sendable {
             queue.type = seen.type
             queue.members = seen.members
             queue.online = seen.online
-            queue.leader = seen.leader
+            (queue.leader, queue.leaderlessAt) = (seen.leader, seen.leaderlessAt)
             if queue.leaders.isEmpty || queue.leaders.last?.leader != seen.leader {
                 // Two answers with the same time: the later one is right.
-                if queue.leaders.last?.from == answer.now { queue.leaders.removeLast() }
-                queue.leaders.append(Leadership(from: answer.now, leader: seen.leader))
+                if queue.leaders.last?.from == now { queue.leaders.removeLast() }
+                queue.leaders.append(Leadership(from: now, leader: seen.leader))
                 if queue.leaders.count > Self.maxLeaders { queue.leaders.removeFirst() }
             }
             if !seen.confirms.isEmpty {
@@ -121,18 +175,15 @@ public struct FailoverRecording: Hashable, Sendable {
             return event
         }
         let known = Dictionary(events.enumerated().map { (withoutText($0.element), $0.offset) }) { $1 }
-        var fresh: [ClusterTimeline.Event] = []
+        var fresh: [Event] = []
         for event in newer {
             if let place = known[withoutText(event)] {
                 events[place] = event
-            } else if !isSameLoss(event, among: events + fresh) {
+            } else if isPolled || !isSameLoss(event, among: events + fresh) {
                 fresh.append(event)
             }
         }
-        guard !fresh.isEmpty else { return }
-        events = (events + fresh).enumerated()
-            .sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }.map(\.element)
-        if events.count > Self.maxEvents { events.removeFirst(events.count - Self.maxEvents) }
+        for event in fresh { append(event) }
     }
 
     /// Whether an event is a later report of a lost leader that is known already. The deposed leader notices its loss
@@ -151,17 +202,18 @@ public struct FailoverRecording: Hashable, Sendable {
 
     /// Continues a frozen recording with a newer one: takes the time, the nodes, later events, and confirms until the
     /// track is full. After that it takes only the first confirm of a queue that was silent.
-    public mutating func follow(_ newer: FailoverRecording) {
+    public mutating func follow(_ newer: ClusterLog) {
         guard newer.now >= now else { return }
         now = newer.now
         wallClock = newer.wallClock
-        nodes = newer.nodes
+        cluster = newer.cluster
         clients = newer.clients
         merge(newer.events)
         for place in queues.indices {
             guard let seen = newer.queues.first(where: { $0.id == queues[place].id }) else { continue }
             queues[place].leader = seen.leader
             queues[place].leaders = seen.leaders
+            queues[place].leaderlessAt = seen.leaderlessAt
             queues[place].members = seen.members
             queues[place].online = seen.online
             if let track = seen.track, queues[place].track?.extend(by: track, atMost: 2 * Self.span) == true {
@@ -173,18 +225,8 @@ public struct FailoverRecording: Hashable, Sendable {
     }
 
     /// Time of the first poll of the nodes, or of this queue; nil if the broker records its timeline itself.
-    func knownSince(_ queue: Queue? = nil) -> Double? {
+    package func knownSince(_ queue: Queue? = nil) -> Double? {
         firstPoll.map { max($0, queue?.leaders.first?.from ?? $0) }
-    }
-
-    /// The time whose state a cell shows: the end of the cell, so that a node that goes down within the cell is shown
-    /// as down, but not later than now. Nil for a cell in the future or before the first poll.
-    func moment(of place: Int, in window: FailoverWindow, since known: Double?) -> Double? {
-        let (start, end) = (window.time(of: place), window.time(of: place) + window.cell)
-        guard start < now else { return nil }
-        // A live window ends with the last whole bucket: its last cell shows the state now.
-        let time = end + ConfirmTrack.width > now ? now : end - 0.001
-        return time < known ?? -.infinity ? nil : time
     }
 
     /// Wall-clock time of a recorded time, seconds since 1970.

@@ -1,4 +1,4 @@
-public import ManagementModel
+import ManagementModel
 
 /// Whether a majority of the nodes is up, and which queues one more failure would stop.
 public struct StillSafe: Sendable {
@@ -17,18 +17,32 @@ public struct StillSafe: Sendable {
     /// Messages lost so far; nil if nothing counts them.
     public var lost: Int?
     private let countsOnlyProbe: Bool
-    /// Whether two nodes serve that do not reach each other, so that counting nodes proves nothing.
-    private let hasCutLink: Bool
+    /// Why counting nodes proves nothing; nil if it does.
+    private let doubt: String?
+    private let hasUnknownNodes, hasAllNodes: Bool
 
     /// Whether the nodes that serve are a majority.
     public var hasMajority: Bool { up * 2 > total }
+    /// Whether it promises anything: the nodes are known, are a majority, and reach each other.
+    public var isSafe: Bool { total > 1 && hasMajority && !hasUnknownNodes && doubt == nil && inMinority.isEmpty }
 
-    /// Evaluates a recording, and the links between its nodes.
-    public init(_ recording: FailoverRecording, links: [FaultState.Link] = []) {
-        total = recording.nodes.count
-        let serving = recording.nodes.filter(\.state.isServing).map(\.name)
-        up = serving.count
-        hasCutLink = links.contains { $0.isCut && $0.between.allSatisfy(serving.contains) }
+    /// Evaluates the present of a log.
+    public init(_ recording: ClusterLog) {
+        let cluster = recording.cluster
+        let serving = cluster.nodes.filter(\.isServing).map(\.name)
+        (up, total) = (serving.count, cluster.nodes.count)
+        hasUnknownNodes = cluster.nodes.contains { !$0.isServing && !$0.isAway }
+        hasAllNodes = cluster.hasAllNodes
+        doubt =
+            if cluster.isSplit {
+                "Split brain: restarting a side loses the messages that only it has."
+            } else if cluster.cutLinks.contains(where: { $0.between.allSatisfy(serving.contains) }) {
+                "A link is cut: queues may stall."
+            } else if !cluster.hasAllNodes {
+                "Only the nodes of the watched quorum queues are known."
+            } else {
+                cluster.unconfirmedLinks.first.map { "It is not known whether \($0[0]) and \($0[1]) reach each other." }
+            }
         stopped = []
         inMinority = recording.queues.filter(\.isInMinority).map(\.id.name)
         next = []
@@ -48,7 +62,7 @@ public struct StillSafe: Sendable {
                 if online == 0 { stopped.append(queue.id.name) } else if online == 1 { next.append(queue.id.name) }
             default:
                 guard let node = queue.leader ?? queue.members.first else { continue }
-                if !serving.contains(node) {
+                if !serving.contains(node), queue.leader == nil {
                     stopped.append(queue.id.name)
                 } else {
                     alone.append((queue.id.name, node))
@@ -65,6 +79,7 @@ public struct StillSafe: Sendable {
 
     private func text(isFull: Bool) -> String {
         guard total > 0 else { return "No data about the nodes yet." }
+        guard !hasUnknownNodes else { return "Safety is unknown: \(up) of \(total) nodes are known to serve." }
         guard total > 1 else {
             return "Single node: all queues stop while it is down. A cluster of three survives one failure."
         }
@@ -76,18 +91,14 @@ public struct StillSafe: Sendable {
             return "\(up) of \(total) nodes are up, but too few members of \(Self.list(inMinority)): no confirms until "
                 + "a majority is back."
         }
-        var sentence = isFull ? "Still safe: \(up) of \(total) is a majority." : "Still safe."
-        if hasCutLink {
-            sentence =
-                "A link is cut: queues may stall" + (isFull ? ", although \(up) of \(total) is a majority." : ".")
-        }
+        var sentence = doubt ?? (isFull ? "Still safe: \(up) of \(total) is a majority." : "Still safe.")
         if isFull, !stopped.isEmpty { sentence += " Stopped: \(Self.list(stopped))." }
-        let losesMajority = (up - 1) * 2 <= total
+        let losesMajority = hasAllNodes && (up - 1) * 2 <= total
         if losesMajority || !next.isEmpty {
             sentence += " If one more node fails, " + (next.isEmpty ? "the cluster" : Self.list(next))
             sentence += next.count > 1 ? " stop" : " stops"
             sentence += losses ?? "."
-        } else if hasCutLink {
+        } else if doubt != nil {
             sentence += " If a node fails, replicated queues may stop."
         } else {
             sentence += " If one node fails, no replicated queue stops."
@@ -112,9 +123,4 @@ public struct StillSafe: Sendable {
         guard names.count > 2 else { return names.joined(separator: " and ") }
         return names.prefix(2).joined(separator: ", ") + " and \(names.count - 2) more of the watched queues"
     }
-}
-
-extension MonitorState {
-    /// What one more failure would stop, by the newest answers.
-    public var stillSafe: StillSafe { StillSafe(recording, links: cutLinks) }
 }

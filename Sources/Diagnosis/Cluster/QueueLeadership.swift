@@ -1,13 +1,5 @@
 public import ManagementModel
 
-/// One poll of a cluster: the leaders of the watched queues, then the nodes.
-public struct ClusterPoll: Hashable, Sendable {
-    /// The watched queues.
-    var queues: [QueueLeadership]
-    /// The nodes.
-    var nodes: [NodeInfo]
-}
-
 /// The leader of a queue and the state of its members at one moment.
 public struct QueueLeadership: Hashable, Sendable, Codable {
     /// Which queue.
@@ -20,6 +12,8 @@ public struct QueueLeadership: Hashable, Sendable, Codable {
     public var members: [String]
     /// The members that are up.
     public var online: [String]
+    /// Whether it survives a restart of its node; nil if the broker does not say.
+    public var isDurable: Bool?
     /// The leader's term; nil if unknown.
     public var term: Int?
     /// The state that each member reports of itself; empty if the broker does not tell.
@@ -27,7 +21,7 @@ public struct QueueLeadership: Hashable, Sendable, Codable {
 
     /// Combines the queue's own state and that of its members.
     public init(_ queue: QueueInfo, replicas: [ReplicaStatus] = []) {
-        id = queue.id
+        (id, isDurable) = (queue.id, queue.durable)
         let mirrors = queue.mirrors ?? []
         type = mirrors.isEmpty ? queue.type ?? "classic" : "mirrored"
         members = queue.members ?? ([queue.node].compactMap { $0 } + mirrors)
@@ -59,14 +53,15 @@ public struct QueueLeadership: Hashable, Sendable, Codable {
     /// Whether several nodes hold the queue's contents.
     var isReplicated: Bool { type != "classic" || members.count > 1 }
 
-    /// The same without the nodes that are down: brokers still report them for a while, and for classic queues
-    /// permanently.
-    func without(_ down: Set<String>) -> QueueLeadership {
-        var queue = self
-        if let leader, down.contains(leader) { queue.leader = nil }
-        queue.online.removeAll(where: down.contains)
-        if queue.isInMinority { queue.leader = nil }
-        return queue
+    /// Whether it works only while most of its members are up.
+    var needsMajority: Bool { ["quorum", "stream"].contains(type) }
+
+    /// The members that run, vote and have the leader's log. Under load every follower is a little behind.
+    public var caughtUp: [String] {
+        let lagging = lag.filter { $0.entries > 1_000 }.map(\.node)
+        return online.filter { node in
+            !lagging.contains(node) && replicas.first { $0.node == node }?.membership ?? "voter" == "voter"
+        }
     }
 
     /// How many log entries each member is behind the leader. Members that do not report their log are left out.
@@ -77,45 +72,6 @@ public struct QueueLeadership: Hashable, Sendable, Codable {
             (replica.lastWritten ?? replica.lastLogIndex).map { (replica.node, max(0, newest.saturating(minus: $0))) }
         }
     }
-
-}
-
-extension ClusterPoll {
-    /// Requests the queues one after the other and then the nodes, so that a leader that dies in between is down in the
-    /// same poll. A deleted queue is left out. Throws any other error.
-    static func ask(_ endpoint: any Inspecting, about queues: [QueueID]) async throws(EndpointError) -> ClusterPoll {
-        var answers: [QueueLeadership] = []
-        for id in queues {
-            do throws(EndpointError) {
-                let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
-                answers.append(QueueLeadership(queue, replicas: try await replicas(of: queue, endpoint)))
-            } catch .notFound {
-                continue
-            }
-        }
-        return ClusterPoll(queues: answers, nodes: try await endpoint.nodes())
-    }
-
-    private static func replicas(
-        of queue: QueueInfo, _ endpoint: any Inspecting
-    ) async throws(EndpointError) -> [ReplicaStatus] {
-        guard queue.type == "quorum", try await endpoint.capabilities().changesReplicas,
-            let endpoint = endpoint as? any ReplicaInspecting
-        else { return [] }
-        do throws(EndpointError) {
-            return try await endpoint.replicas(vhost: queue.vhost, queue: queue.name)
-        } catch .notFound {
-            // The broker has no list of replicas: use the leader that the queue itself reports.
-            return []
-        } catch .refused {
-            return []
-        } catch .forbidden {
-            return []
-        } catch .server(500, _) {
-            // RabbitMQ 3.13.7 and 4.2.5 answer so while the node of a member is away.
-            return []
-        }
-    }
 }
 
 extension QueueInfo {
@@ -124,7 +80,7 @@ extension QueueInfo {
 }
 
 extension Int {
-    func saturating(minus other: Int) -> Int {
+    package func saturating(minus other: Int) -> Int {
         let (result, overflows) = subtractingReportingOverflow(other)
         return overflows ? (other > 0 ? .min : .max) : result
     }

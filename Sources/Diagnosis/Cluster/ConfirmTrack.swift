@@ -10,7 +10,7 @@ public struct ConfirmTrack: Hashable, Sendable {
     /// Time of the last confirm, even if its bucket was dropped.
     public private(set) var lastConfirm: Double?
 
-    static let width = Double(ClusterTimeline.bucketMilliseconds)
+    package static let width = Double(ClusterTimeline.bucketMilliseconds)
 
     /// Time of the end of the last bucket.
     public var end: Double { start + Double(buckets.count) * Self.width }
@@ -87,5 +87,5 @@ public struct ConfirmTrack: Hashable, Sendable {
 extension Double {
     /// Limits the value to a range that fits an integer, and turns NaN into 0: times come from the endpoint, and
     /// converting a value outside the range would trap.
-    var clamped: Double { isNaN ? 0 : Swift.min(Swift.max(self, -1e15), 1e15) }
+    package var clamped: Double { isNaN ? 0 : Swift.min(Swift.max(self, -1e15), 1e15) }
 }

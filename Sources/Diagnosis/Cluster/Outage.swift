@@ -34,17 +34,17 @@ public enum Outage: Hashable, Sendable {
     public var isOver: Bool { if case .lasting = self { false } else { true } }
 }
 
-extension FailoverRecording.Queue {
+extension ClusterLog.Queue {
     /// The time before the loss in which the usual pause is measured, milliseconds.
     private static let baselineSpan = 5_000.0
     /// Of the demo's pauses only the last so many count, because it publishes more often shortly before a fault.
     private static let demoPauses = 100
     /// A pause that begins more than this after the loss has another cause, milliseconds.
-    private static let reach = FailoverWindow.after
+    private static let reach = Loss.reach
 
     /// The outage that a loss caused. `floor`: confirms before this time are ignored, because they belong to the
     /// previous loss.
-    func outage(of loss: Loss, now: Double, notBefore floor: Double = -.infinity, isDemo: Bool) -> Outage {
+    package func outage(of loss: Loss, now: Double, notBefore floor: Double = -.infinity, isDemo: Bool) -> Outage {
         let begin = loss.earliest
         guard let track, !track.buckets.isEmpty else { return .notMeasured }
         if let last = track.lastConfirm, last < track.start {
@@ -53,7 +53,7 @@ extension FailoverRecording.Queue {
             return isOfThis ? .lasting(from: last, to: now) : .idle
         }
         guard track.start < begin else { return .notMeasured }
-        let from = max(begin - Self.baselineSpan, min(floor, begin - FailoverWindow.before), track.start)
+        let from = max(begin - Self.baselineSpan, min(floor, begin - Loss.lead), track.start)
         let confirms = track.buckets.indices.filter { (track.buckets[$0] ?? 0) > 0 && track.time(of: $0) >= from }
             .map(track.time)
         guard let first = confirms.first, first < begin else { return .idle }

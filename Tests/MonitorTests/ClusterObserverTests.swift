@@ -1,55 +1,53 @@
 import ManagementModel
 import Testing
 
+@testable import Diagnosis
 @testable import Monitor
 
-/// Looks at a cluster of three nodes without a timeline recorder. Each look takes 100 ms.
+/// Looks at a cluster of three nodes through node "c". Each look takes 100 ms.
 private struct Watcher {
-    var log = LeadershipLog()
-    var recording = FailoverRecording()
+    private var observer = ClusterObserver()
     /// Milliseconds since each node started; nil if the broker does not report it.
     var uptimes: [String: Int] = [:]
 
-    private func nodes(down: String?) -> [NodeInfo] {
-        ["a", "b", "c"].map { name in
-            var node = NodeInfo(name: name)
-            node.running = name != down
-            node.uptime = uptimes[name]
-            return node
-        }
-    }
+    var isMailDurable = true
 
-    private func look(_ second: Double) -> LeadershipLog.Poll {
-        LeadershipLog.Poll(endedAt: .milliseconds(Int(second * 1_000)), after: .milliseconds(100))
-    }
+    init() { observer.pace = 60_000 }
 
-    private mutating func record(_ second: Double) {
-        recording.merge(
-            log.timeline(at: .milliseconds(Int(second * 1_000)), wallClock: second, probe: nil), isPolled: true)
-    }
+    var log: ClusterLog { observer.log }
 
     /// Looks at nodes and queues at a second. `hidesMail`: the broker says that "mail" does not exist.
     mutating func see(
         _ second: Double, orders: String?, mail: String? = "a", down: String? = nil, hidesMail: Bool = false
     ) {
-        log.see(nodes(down: down), look(second))
-        let queues = [queue(true, orders), queue(false, mail)]
-        let seen = hidesMail ? [queues[0]] : queues
-        log.see(seen.map { QueueLeadership($0) }, asked: queues.map(\.id), look(second))
-        record(second)
+        seeNodes(second, down: down)
+        let queues = [queue(true, orders)] + (hidesMail ? [] : [queue(false, mail)])
+        observer.record(queues.map { QueueLeadership($0) }, from: second * 1_000 - 100)
+        let members = ["a", "b", "c"].map { name in
+            var member = ReplicaStatus(node: name)
+            member.state = name == down ? "noconnection" : name == orders ? "leader" : "follower"
+            return member
+        }
+        observer.record(members, of: queues[0].id, from: second * 1_000 - 100)
     }
 
     /// Looks at the nodes alone.
     mutating func seeNodes(_ second: Double, down: String? = nil) {
-        log.see(nodes(down: down), look(second))
-        record(second)
+        let nodes = ["a", "b", "c"].map { name in
+            var node = NodeInfo(name: name)
+            (node.running, node.uptime) = (name != down, uptimes[name])
+            return node
+        }
+        let time = second * 1_000
+        observer.advance(to: time, wallClock: second)
+        observer.record(NodeSignal(node: "c", from: time - 100, to: time, answer: .init(nodes)))
     }
 
     /// Reads a list of queues.
     mutating func list(_ second: Double, orders: String?) {
-        let queues = [queue(true, orders), queue(false, "a")]
-        log.learn(queues, watched: queues.map(\.id), look(second))
-        record(second)
+        observer.advance(to: second * 1_000, wallClock: second)
+        observer.record(
+            [queue(true, orders), queue(false, "a")].map { QueueLeadership($0) }, from: second * 1_000 - 100)
     }
 
     private func queue(_ isQuorum: Bool, _ leader: String?) -> QueueInfo {
@@ -57,6 +55,7 @@ private struct Watcher {
         queue.type = isQuorum ? "quorum" : "classic"
         queue.leader = isQuorum ? leader : nil
         queue.node = leader
+        queue.durable = isQuorum || isMailDurable
         queue.members = isQuorum ? ["a", "b", "c"] : nil
         // A broker reports "running" even for a queue on a dead node.
         queue.state = "running"
@@ -64,7 +63,7 @@ private struct Watcher {
     }
 
     func line(_ name: String) -> FailoverTimeline.QueueLine? {
-        FailoverTimeline(recording, width: 40).queues.first { $0.id.name == name }
+        FailoverTimeline(log, width: 40).queues.first { $0.id.name == name }
     }
 }
 
@@ -76,11 +75,11 @@ func boundsOfLoss() throws {
     watcher.see(3, orders: nil, down: "a")
     watcher.see(4, orders: nil, down: "a")
     watcher.see(5, orders: "b", down: "a")
-    let loss = try #require(watcher.recording.losses.first)
-    #expect(watcher.recording.losses.count == 1 && loss.cause.kind == .nodeDown && loss.cause.node == "a")
-    #expect(loss.earliest == 1_900 && loss.at == 3_000)
-    // Without a leader from 3.0 s, or up to 1.1 s earlier, until a time between 3.9 s and 5.0 s.
-    #expect(watcher.line("orders")?.leaderlessTime == .init(least: 900, most: 3_100))
+    let loss = try #require(watcher.log.losses.first)
+    #expect(watcher.log.losses.count == 1 && loss.cause.kind == .nodeDown && loss.cause.node == "a")
+    #expect(loss.earliest == 1_900 && loss.at == 2_900)
+    // Without a leader from 2.9 s, or up to 1.0 s earlier, until a time between 3.9 s and 5.0 s.
+    #expect(watcher.line("orders")?.leaderlessTime == .init(least: 1_000, most: 3_100))
     #expect(watcher.line("orders")?.outage == .notMeasured)
     // The broker still reports the queue as running.
     #expect(watcher.line("mail")?.leader == nil)
@@ -92,7 +91,7 @@ func quickElection() {
     var watcher = Watcher()
     watcher.see(1, orders: "a")
     watcher.see(2.4, orders: "b", down: "a")
-    #expect(watcher.recording.events.filter { $0.queue == "orders" }.map(\.kind) == [.leaderLost, .leaderElected])
+    #expect(watcher.log.events.filter { $0.queue == "orders" }.map(\.kind) == [.leaderLost, .leaderElected])
     #expect(watcher.line("orders")?.leaderlessTime == .init(least: 0, most: 1_500))
 }
 
@@ -101,8 +100,8 @@ func spreading() {
     var watcher = Watcher()
     watcher.see(1, orders: "a")
     watcher.see(2, orders: "b")
-    #expect(watcher.recording.losses.isEmpty)
-    #expect(watcher.recording.events.map(\.kind) == [.leaderElected])
+    #expect(watcher.log.losses.isEmpty)
+    #expect(watcher.log.events.map(\.kind) == [.leaderElected])
 }
 
 @Test("a queue that has no leader at one look, with all nodes up, is no loss; at the second it is")
@@ -111,21 +110,21 @@ func caughtWhileSpreading() {
     watcher.see(1, orders: "a")
     watcher.see(2, orders: nil)
     watcher.see(3, orders: "b")
-    #expect(watcher.recording.events.map(\.kind) == [.leaderElected])
+    #expect(watcher.log.events.map(\.kind) == [.leaderElected])
     watcher.see(4, orders: nil)
-    #expect(watcher.recording.losses.isEmpty)
+    #expect(watcher.log.losses.isEmpty)
     watcher.see(5, orders: nil)
-    #expect(watcher.recording.losses.map(\.cause.kind) == [.leaderLost])
+    #expect(watcher.log.losses.map(\.cause.kind) == [.leaderLost])
 }
 
-@Test("a leader whose node is seen to be down one look later is lost with its node")
+@Test("a leader whose node is seen to be down one look later is one loss with its node")
 func nodeSeenLate() {
     var watcher = Watcher()
     watcher.see(1, orders: "a")
     watcher.see(2, orders: nil)
     watcher.see(3, orders: "b", down: "a")
-    #expect(watcher.recording.losses.map(\.cause.kind) == [.nodeDown])
-    #expect(watcher.recording.events.filter { $0.queue == "orders" }.map(\.kind) == [.leaderLost, .leaderElected])
+    #expect(watcher.log.losses.map(\.cause.node) == ["a"])
+    #expect(watcher.log.events.filter { $0.queue == "orders" }.map(\.kind) == [.leaderLost, .leaderElected])
 }
 
 @Test("a queue that is watched only since its node went down was lost with the node, also once it is back")
@@ -137,45 +136,35 @@ func watchedSinceLoss() throws {
     #expect(watcher.line("mail")?.leaderlessTime == .init(least: 3_000))
     watcher.see(9, orders: "b", down: "a")
     watcher.see(10, orders: "b")
-    #expect(watcher.line("mail")?.leaderlessTime == .init(least: 6_900, most: 9_100))
+    #expect(watcher.line("mail")?.leaderlessTime == .init(least: 7_000, most: 9_100))
     // The node was down at the first look: the queue had no leader until the node was back.
     var late = Watcher()
     late.see(10, orders: "b", down: "a")
-    late.see(11, orders: "b")
+    for second in [11.0, 12] { late.see(second, orders: "b") }
     let cells = try #require(late.line("mail")).leaderless
     #expect(cells.contains(true) && cells.last == .some(false))
 }
 
-@Test("a queue that the broker hides while its node is down is lost until the broker shows it again")
-func hiddenWhileDown() {
+@Test(
+    "a queue that the broker hides while its node is down is back with that node if it is durable",
+    arguments: [true, false])
+func hiddenWhileDown(isDurable: Bool) {
     var watcher = Watcher()
+    watcher.isMailDurable = isDurable
     watcher.see(1, orders: "b")
     watcher.see(2, orders: "b", down: "a", hidesMail: true)
     watcher.see(3, orders: "b", down: "a", hidesMail: true)
     #expect(watcher.line("mail")?.leaderlessTime == .init(least: 1_000))
-    // The node is up, but has not recovered its queues.
     watcher.see(4, orders: "b", hidesMail: true)
-    watcher.see(5, orders: "b")
-    #expect(watcher.line("mail")?.leaderlessTime == .init(least: 1_900, most: 4_100))
-}
-
-@Test("a queue that was deleted with its node does not stay lost")
-func deletedWithNode() {
-    var watcher = Watcher()
-    watcher.see(1, orders: "b")
-    watcher.see(2, orders: "b", down: "a", hidesMail: true)
-    watcher.see(100, orders: "b", down: "a", hidesMail: true)
-    watcher.see(101, orders: "b", hidesMail: true)
-    #expect(watcher.line("mail")?.leaderlessTime == .init(least: 99_000))
-    watcher.see(162, orders: "b", hidesMail: true)
-    #expect(watcher.line("mail") == nil && watcher.line("orders") != nil)
+    #expect(watcher.line("mail")?.leaderlessTime == .init(least: 1_000, most: isDurable ? 3_100 : nil))
+    #expect(watcher.line("mail")?.isLeaderUnknown == !isDurable)
 }
 
 @Test("nothing is drawn of the time before the first look, nor of the time to come")
 func beforeFirstLook() throws {
     var watcher = Watcher()
     watcher.see(100, orders: "b", down: "a")
-    let first = FailoverTimeline(watcher.recording, width: 40)
+    let first = FailoverTimeline(watcher.log, width: 40)
     for lane in first.lanes {
         #expect(lane.phases.dropLast().allSatisfy { $0 == nil } && lane.phases.last != .some(nil))
     }
@@ -184,35 +173,34 @@ func beforeFirstLook() throws {
     #expect(first.queues.map { $0.leaderless.last } == [false, true])
     watcher.see(101, orders: "b", down: "a")
     watcher.see(102, orders: "c", down: "b")
-    let loss = FailoverTimeline(watcher.recording, width: 40)
+    let loss = FailoverTimeline(watcher.log, width: 40)
     let now = try #require(loss.window.place(of: 102_000))
     #expect(loss.queues.allSatisfy { $0.leaderless[(now + 1)...].allSatisfy { $0 == nil } })
 }
 
-@Test("a node that was down and up again between two looks has started anew: that is a loss")
+@Test("a node that was down and up again between two looks has restarted")
 func missedRestart() {
-    var watcher = Watcher(uptimes: ["a": 90_000, "b": 80_000])
+    var watcher = Watcher()
+    watcher.uptimes = ["a": 90_000, "b": 80_000]
     watcher.see(1, orders: "a")
     watcher.uptimes = ["a": 4_000, "b": 105_000]
     watcher.see(26, orders: "b")
-    #expect(watcher.recording.losses.map(\.cause.node) == ["a"])
-    #expect(watcher.line("mail")?.leaderlessTime == .init(least: 0, most: 25_100))
+    #expect(watcher.log.events.filter { $0.kind == .restarted }.map { "\($0.node) \($0.at)" } == ["a 22000.0"])
 }
 
 @Test(
-    "a loss is noticed from nodes and lists alone, while no queue is looked at; a list ends none while a node is down")
+    "a loss is noticed from nodes and lists alone, while no queue is looked at; an old list ends none")
 func noticedElsewhere() {
     var watcher = Watcher()
     watcher.seeNodes(1)
     watcher.list(2, orders: "a")
     watcher.seeNodes(6, down: "a")
-    #expect(watcher.recording.events.map(\.kind) == [.nodeDown, .leaderLost, .unavailable])
+    #expect(watcher.log.events.map(\.kind) == [.nodeDown, .leaderLost, .unavailable])
     // A list can be some seconds old: it does not end the loss.
     watcher.list(7, orders: "a")
+    #expect(watcher.log.events.count == 3)
     watcher.list(12, orders: "b")
-    #expect(watcher.recording.events.count == 3)
-    watcher.see(13, orders: "b", down: "a")
-    #expect(watcher.line("orders")?.leaderlessTime == .init(least: 0, most: 12_100))
+    #expect(watcher.line("orders")?.leaderlessTime == .init(least: 0, most: 11_100))
 }
 
 @Test("a classic queue is back with its node, also while only lists are read")
@@ -222,18 +210,18 @@ func backWithItsNode() {
     watcher.list(2, orders: "b")
     for second in [6.0, 50] { watcher.seeNodes(second, down: "a") }
     watcher.seeNodes(54)
-    for second in [55.0, 360] { watcher.list(second, orders: "b") }
-    #expect(watcher.recording.events.map(\.kind) == [.nodeDown, .unavailable, .nodeServing, .available])
-    #expect(watcher.recording.events.last?.at == 55_000)
+    for second in [55.0, 160] { watcher.list(second, orders: "b") }
+    #expect(watcher.log.events.map(\.kind) == [.nodeDown, .unavailable, .nodeServing, .available])
+    #expect(watcher.log.events.last?.at == 54_000)
 }
 
 @Test("a first look sees what is down, not when that began")
 func firstPoll() {
     var watcher = Watcher()
     watcher.see(1, orders: "b", down: "a")
-    #expect(watcher.recording.losses.isEmpty)
+    #expect(watcher.log.losses.isEmpty)
     #expect(watcher.line("mail")?.leader == nil && watcher.line("mail")?.leaderless.contains(true) == true)
-    let report = FailoverReport(watcher.recording)
+    let report = FailoverReport(watcher.log)
     #expect(report.down == ["a"] && report.loss == nil)
     #expect(report.queues.map(\.leader) == ["b", nil])
     #expect(report.stillSafe.contains("Stopped: mail."))

@@ -13,7 +13,9 @@ public struct Loss: Hashable, Sendable {
     /// Causes closer than this count as one loss, milliseconds: isolating a node cuts each of its links.
     static let sameCauseSpan = 100.0
     /// A leader or a majority that is lost within this time after a loss is a consequence of that loss, milliseconds.
-    static let consequenceSpan = 5_000.0
+    package static let consequenceSpan = 5_000.0
+    /// The confirms of this time before a loss belong to it, and so does a pause that begins within `reach` after it.
+    package static let (lead, reach) = (500.0, 1_500.0)
 
     /// A repair that ends within this time after a loss is shown in one picture with the loss, milliseconds.
     public static let repairSpan = 20_000.0
@@ -24,7 +26,7 @@ public struct Loss: Hashable, Sendable {
     }
 }
 
-extension FailoverRecording {
+extension ClusterLog {
     /// The time from the first to the last event of the newest repair after a loss, such as a restart; nil if nothing
     /// was repaired yet.
     public func repair(after loss: Loss) -> ClosedRange<Double>? {
@@ -42,9 +44,9 @@ extension FailoverRecording {
 
     /// Whether a queue is down, or was down after a loss: no member could take over.
     public func wasDown(_ queue: Queue, after loss: Loss?) -> Bool {
-        if queue.leader == nil, !queue.isReplicated { return true }
+        if queue.leader == nil, !queue.isReplicated, !queue.isLeaderUnknown(at: now) { return true }
         guard let loss else { return false }
-        return leaderlessSpans(of: queue).contains { $0.isDown && ($0.found?.at ?? .infinity) >= loss.earliest }
+        return periods(of: queue).contains { $0.state == .down && ($0.end?.at ?? .infinity) >= loss.earliest }
     }
 
     /// The losses of the cluster, oldest first.
@@ -63,9 +65,7 @@ extension FailoverRecording {
             case .minority, .leaderLost:
                 guard event.at - (losses.last?.at ?? -.infinity) > Loss.consequenceSpan else { continue }
                 losses.append(Loss(cause: event))
-            case .nodeUp, .nodeServing, .healed, .leaderElected, .promoted, .unavailable, .available, .caughtUp,
-                .dataLost, .mirrorLost, .drained:
-                break
+            default: break
             }
         }
         return losses
