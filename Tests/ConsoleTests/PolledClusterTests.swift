@@ -72,7 +72,7 @@ struct PolledClusterTests {
         // A node without a majority proves nothing by itself: the console must be refused twice.
         for _ in 0..<3 { cluster.poll(leaders: pollsLeaders) }
         #expect(try cluster.word(of: "orders") == "minority" && cluster.word(of: "mq-1") != "LEADER")
-        #expect(try cluster.console().flowingText.contains("orders leader lost; only 1 of 3 members up"))
+        #expect(try cluster.console().flowingText.contains(/orders leader lost[^;]*; only 1 of 3 members up/))
     }
 
     @Test("a queue in a minority is not called safe because most nodes are up, and a drained member is not up")

@@ -22,7 +22,7 @@ import Testing
         let doubtful: [(inout MonitorState) -> Void] = [
             { $0.listedQueues.vhost = "/" }, { $0.queues.value?.filteredCount = 900 }, { $0.queues.isStale = true },
             { $0.nodes.error = .unreachable("mq", reason: "no route") }, { $0.isPaused = true },
-            { $0.queues.value?.items[0].online = nil },
+            { $0.queues.value?.items[0].online = nil }, { $0.time += .seconds(25) },
             { $0.nodes.value?[0].partitions = [Self.nodes[2]] },
         ]
         for (place, change) in doubtful.enumerated() {
@@ -41,6 +41,15 @@ import Testing
             monitor.leadership.value = [QueueLeadership(QueueInfo(vhost: "/", name: "watched"), replicas: replicas)]
         }
         #expect(text == "wait: orders would have no majority, until rabbit@mq-3 has caught up")
+    }
+
+    @Test("a node that is still joining does not count for the majority, also without a quorum queue")
+    func joiningNode() {
+        var monitor = Fixture.monitor(queues: [])
+        monitor.clusterLog.cluster.nodes[2].state = .starting
+        #expect(
+            StopAnswer(Self.nodes[0], monitor)?.text
+                == "wait: the cluster would have no majority, until rabbit@mq-3 serves")
     }
 
     @Test("it says what would be unavailable, and what would be lost")

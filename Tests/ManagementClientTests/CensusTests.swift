@@ -24,6 +24,16 @@ import Testing
         return text + "rabbitmq_identity_info{rabbitmq_node=\"\(node)\",rabbitmq_cluster=\"c\"} 1\n"
     }
 
+    @Test(
+        "the term of a quorum queue is read under its names on RabbitMQ 3.13.7 and 4.3.6",
+        arguments: ["term_total", "term"])
+    func terms(name: String) {
+        var reader = MetricsReader(.raft, vhosts: nil)
+        let text = "rabbitmq_detailed_raft_\(name) 1\nrabbitmq_detailed_raft_\(name){vhost=\"/\",queue=\"q\"} 3\n"
+        Array(text.utf8).withUnsafeBytes { reader.read($0) }
+        #expect(reader.terms == [QueueID(vhost: "/", name: "q"): 3])
+    }
+
     private func read(_ text: String, in size: Int = .max) -> (entries: [Entry], problem: String?) {
         var reader = MetricsReader(vhosts: ["/"])
         var rest = Array(text.utf8)[...]

@@ -158,6 +158,29 @@ func strayNode() {
     #expect(observer.cluster["c"]?.state == .running)
 }
 
+@Test("the last node of a cluster whose silent peers were forgotten is no stray")
+func shrunkenCluster() {
+    var observer = ClusterObserver.asking
+    let lists: [[String: NodeSignal.Reach]] = [["a": .up, "b": .up], ["a": .up, "b": .gone], ["a": .up]]
+    for (step, list) in lists.enumerated() {
+        let time = Double(step) * 9_000
+        observer.take(
+            NodeSignal(node: "a", from: time - (step == 1 ? 8_000 : 0), to: time, answer: .list(list, drained: [])))
+    }
+    #expect(observer.states == [.running] && observer.log.events.map(\.state) == [.silent, nil])
+    #expect(observer.log.events.last?.kind == .removed)
+}
+
+@Test("many elections do not push the failure of a node out of the log")
+func manyElections() {
+    var (log, timeline) = (ClusterLog(), ClusterTimeline(now: 1_000, wallClock: 0))
+    timeline.events =
+        [.init(at: 0, kind: .nodeDown, node: "a")]
+        + (1...500).map { .init(at: Double($0), kind: .leaderElected, node: "b", queue: "q") }
+    log.merge(timeline)
+    #expect(log.events.first?.kind == .nodeDown && log.events.count == ClusterLog.maxEvents && log.hasDroppedEvents)
+}
+
 @Test("a link is cut if its two ends keep missing each other while the third node reaches both")
 func cutLink() {
     let rounds: Answers = [5_000.0, 8_000].flatMap { time -> Answers in

@@ -72,6 +72,7 @@ public struct Check {
             return .forbidden("vhost '\(names[0])'", tagNeeded: nil)
         }
         guard let gap = verdict.notChecked.first(where: \.isEssential) else { return nil }
+        if monitor.cluster.hasHangingLists { return .timedOut(monitor.endpoint, after: monitor.time) }
         return monitor.surveyError ?? monitor.nodes.error
             ?? .unreachable(monitor.endpoint, reason: "\(gap.subject): \(gap.reason)")
     }

@@ -22,7 +22,10 @@ private struct Report {
     private var log: ClusterLog { last.clusterLog }
 
     var text: String {
-        let start = last.wallClock + moments[0].state.time / .seconds(1)
+        // The first answers may have taken long.
+        let start = min(
+            last.wallClock + moments[0].state.time / .seconds(1),
+            log.isPolled ? log.events.first.map { log.wallClock(at: $0.at) } ?? .infinity : .infinity)
         let end = last.wallClock + last.time / .seconds(1)
         let day = Date(timeIntervalSince1970: start + offset / .seconds(1)).formatted(.iso8601.year().month().day())
         let zone = offset == .zero ? "UTC" : "UTC\(offset < .zero ? "" : "+")\((offset / .seconds(3_600)).formatted())"
@@ -39,7 +42,11 @@ private struct Report {
             table(
                 ["Node", "State", "From", "For", "Evidence"],
                 nodes.map { [$0.node, $0.state, $0.from, $0.length, $0.evidence] }),
-            "## Queues", table(["Queue", "Failure", "Without a leader or node", "Without confirms"], queues),
+            "## Queues",
+            table(
+                ["Queue", "Failure", "Without a leader or node", "Without confirms"], queues,
+                otherwise: log.queues.isEmpty
+                    ? "Not known: no queue was watched." : "No watched queue was seen to fail."),
             "## Messages", messages,
             "## Timeline", table(["Time", "Subject", "What happened"], timeline),
             "## Peaks", table(["Figure", "Peak", "At"], peaks),
@@ -49,48 +56,76 @@ private struct Report {
 
     /// At most four lines, for a ticket.
     private func summary(_ nodes: [Absence], _ queues: [[String]]) -> [String] {
-        func listed(_ parts: [String]) -> String {
-            parts.prefix(3).joined(separator: "; ") + (parts.count > 3 ? "; and \((parts.count - 3).grouped) more" : "")
-        }
-        // The moments in which a node passes from one state to another are left to the table.
-        let known = nodes.filter(\.isKnown)
-        let absences =
-            known.map(\.node).distinctNames.map { name in
-                let all = known.filter { $0.node == name }
-                let long = all.filter(\.isLong)
-                let shown = long.isEmpty ? [all[0]] : Array(long.prefix(3))
-                return "\(name) was \(shown[0].state) from \(shown[0].from) for \(shown[0].length)"
-                    + shown.dropFirst().map { ", later \($0.state) for \($0.length)" }.joined()
-            } + log.events.filter { $0.kind == .restarted }.map { "\($0.node) restarted at \(clock(logged: $0.at))" }
-        let affected = queues.compactMap(\.first).distinctNames
         let unseen = log.unobserved.reduce(0) { $0 + $1.least }
-        let lasting = Verdict(last.problems).alarms.map { String($0.problem.sentence.dropLast()) }
-        let losses = [
-            log.clients.map {
-                "Of \($0.confirmed.counting("confirmed test message")), \($0.lost == 0 ? "none" : $0.lost.grouped) \($0.lost < 2 ? "was" : "were") lost."
-            },
-            restartedApart.map {
-                "\($0) restarted after it was cut off, so any message that only its mirrors had is lost."
-            },
-        ].compactMap { $0 }
-        return [
-            (absences.isEmpty ? "No node was seen to fail" : listed(absences)) + "."
-                + (unseen > 0 ? " For \(FailoverWords.span(unseen)), nothing was observed." : ""),
-            affected.isEmpty
-                ? nil
-                : "Of the watched queues, \(affected.listed) \(affected.count == 1 ? "was" : "were") affected.",
-            losses.isEmpty ? nil : losses.joined(separator: " "),
-            lasting.isEmpty ? nil : "At the end: \(listed(lasting)).",
-        ].compactMap { $0 }
+        let waited = zip(moments, moments.dropFirst()).filter { $0.0.state.cluster.isWaitingForUnknownNode }
+            .reduce(0) { $0 + ($1.1.state.time - $1.0.state.time) / .milliseconds(1) }
+        let absences = absences(nodes)
+        let affected = queues.compactMap(\.first).distinctNames
+        let alarms = (last.problems.ended + last.problems.open).filter { $0.kind == .alarm }.map {
+            "From \(clock(last.wallClock + $0.begin))\($0.end.map { " to " + clock(last.wallClock + $0) } ?? ""): \($0.sentence)"
+        }
+        // A problem of a queue that is older than the recording is no part of the incident.
+        let lasting = Verdict(last.problems).alarms.map(\.problem).filter { $0.kind.isOfCluster || $0.isBeginKnown }
+        let lines: [[String?]] = [
+            [
+                (absences.isEmpty ? "No node was seen to fail" : listed(absences)) + ".",
+                absences.isEmpty && waited >= 1_000
+                    ? "For \(FailoverWords.span(waited)), the broker waited for a node, but did not say for which."
+                    : nil,
+                unseen > 0 ? "For \(FailoverWords.span(unseen)), nothing was observed." : nil,
+            ],
+            [
+                alarms.first,
+                affected.isEmpty
+                    ? nil
+                    : "Of the watched queues, \(affected.listed) \(affected.count == 1 ? "was" : "were") affected.",
+            ],
+            [
+                log.clients.map {
+                    "Of \($0.confirmed.counting("confirmed test message")), "
+                        + ($0.lost == 0 ? "none was" : $0.lost == 1 ? "1 was" : "\($0.lost.grouped) were") + " lost."
+                },
+                log.events.first { $0.kind == .split }.map { "From \(clock(logged: $0.at)) there was a split brain." },
+                restartedApart.map {
+                    "\($0) restarted after it was cut off. On RabbitMQ 3 that discards what only its side had, such as "
+                        + "messages of mirrored queues."
+                },
+            ],
+            [lasting.isEmpty ? nil : "At the end: \(listed(lasting.map { String($0.sentence.dropLast()) }))."],
+        ]
+        return lines.map { $0.compactMap { $0 }.joined(separator: " ") }.filter { !$0.isEmpty }
+    }
+
+    private func listed(_ parts: [String]) -> String {
+        parts.prefix(3).joined(separator: "; ") + (parts.count > 3 ? "; and \((parts.count - 3).grouped) more" : "")
+    }
+
+    /// What happened to each node. The moments in which it passed from one state to another are left to the table.
+    private func absences(_ nodes: [Absence]) -> [String] {
+        let known = nodes.filter(\.isKnown)
+        let absences = known.map(\.node).distinctNames.map { name in
+            let all = known.filter { $0.node == name }
+            let long = all.filter(\.isLong)
+            let shown = long.isEmpty ? [all[0]] : Array(long.prefix(3))
+            return "\(name) was \(shown[0].state) from \(shown[0].from) for \(shown[0].length)"
+                + shown.dropFirst().map { ", later \($0.state) for \($0.length)" }.joined()
+        }
+        let verbs: [ClusterTimeline.Event.Kind: String] = [
+            .restarted: "restarted", .removed: "was removed", .joined: "joined",
+        ]
+        return absences
+            + log.events.compactMap { event in
+                verbs[event.kind].map { "\(event.node) \($0) by \(clock(logged: event.at))" }
+            }
     }
 
     /// A node of RabbitMQ 3 that has restarted after a partition, by itself or not. It then takes the other side's data.
     private var restartedApart: String? {
         guard let broker = last.capabilities, broker.product == .rabbitMQ, broker.mirrorsQueues else { return nil }
-        return log.nodes.map(\.name).first { name in
-            let states = log.periods(ofNode: name).map(\.state)
-            return zip(states, states.dropFirst()).contains { $0 == .cutOff && $1 == .down }
-        }
+        return log.nodes.first { node in
+            let states = log.periods(ofNode: node.name).map(\.state)
+            return node.isServing && zip(states, states.dropFirst()).contains { $0 == .cutOff && $1 == .down }
+        }?.name
     }
 
     private func clock(_ seconds: Double) -> String { String(FailoverWords.clock(seconds, offset: offset).prefix(10)) }
@@ -102,8 +137,8 @@ private struct Report {
         text.visible.map { "\\|<[*`".contains($0) ? "\\\($0)" : String($0) }.joined()
     }
 
-    private func table(_ heads: [String], _ rows: [[String]]) -> String {
-        guard !rows.isEmpty else { return "Nothing." }
+    private func table(_ heads: [String], _ rows: [[String]], otherwise: String = "Nothing.") -> String {
+        guard !rows.isEmpty else { return otherwise }
         return ([heads, heads.map { _ in "---" }] + rows.map { $0.map(escaped) })
             .map { "| " + $0.joined(separator: " | ") + " |" }.joined(separator: "\n")
     }
@@ -145,13 +180,17 @@ private struct Report {
         let end = period.end == nil && log.now - period.until < 12_000 ? ", to the end" : ""
         guard log.isPolled, period.state != .unknown else { return FailoverWords.span(least) + end }
         guard least >= 100 || period.most != nil else { return "an unknown time" }
-        return FailoverWords.length(least: least, most: period.most) + end
+        let back = log.events.first {
+            period.most == nil && period.state != nil && period.begin.queue == nil && $0.at > period.from
+                && $0.node == period.begin.node && $0.state == .running
+        }.map { " (back by \(clock(logged: $0.at)))" }
+        return FailoverWords.length(least: least, most: period.most) + (back ?? end)
     }
 
     /// What each failure did to each watched queue. A timeline keeps a minute of confirms, so each has its own state.
     private var queues: [[String]] {
         guard !log.isPolled else {
-            let periods = log.queues.filter { !$0.id.name.hasPrefix(ProbeReading.prefix) }.flatMap { queue in
+            let periods = log.knownQueues.filter { !$0.id.name.hasPrefix(ProbeReading.prefix) }.flatMap { queue in
                 log.periods(of: queue).map { (queue.id.name, $0) }
             }
             return periods.sorted { $0.1.from < $1.1.from }.map { name, period in
@@ -218,6 +257,7 @@ private struct Report {
         if let total = last.queues.value?.totalCount, total > last.watched.count {
             gaps.append("The leaders of \(Figures.exact(total - last.watched.count)) queues that were not watched.")
         }
+        if log.hasDroppedEvents { gaps.append("The lengths of the oldest failures: only the timeline has all events.") }
         if last.areStatisticsOff { gaps.append("Rates and memory: the broker's statistics are off.") }
         gaps += log.unobserved.map {
             "Anything from \(clock(logged: $0.from)) to \(clock(logged: $0.until)): no node answered, or the console did not run."

@@ -188,6 +188,8 @@ struct RecordingDecoder {
         let nodes = line.cluster ?? state.cluster.nodes
         state.clusterLog.cluster = line.network ?? state.cluster
         state.clusterLog.cluster.nodes = nodes
+        state.clusterLog.cluster.cutLinks.removeAll { $0.between.count != 2 }
+        state.clusterLog.cluster.unconfirmedLinks.removeAll { $0.count != 2 }
         state.depthsReadAt = line.depthsAt.map(Duration.init(recorded:))
         state.clusterLog.precision = min(max(line.precision ?? state.clusterLog.precision, 1), 1e6)
         state.watched = timeline.queues.map { QueueID(vhost: $0.vhost, name: $0.name) }

@@ -127,7 +127,7 @@ struct StateHistory: Sendable {
             if next.time >= start {
                 var timeline = moment.timeline
                 // Of an event that was told twice, the later text is the whole one.
-                timeline.events = index == place ? events.suffix(400) : []
+                timeline.events = index == place ? events : []
                 recording.merge(timeline, isPolled: !next.recordsTimeline)
             }
             history.replay(next, after: state)

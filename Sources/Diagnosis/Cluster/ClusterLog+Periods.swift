@@ -62,6 +62,17 @@ extension ClusterLog {
         return periods
     }
 
+    /// The watched queues, and those that were watched when they had an event.
+    public var knownQueues: [Queue] {
+        var known = queues
+        for event in events {
+            guard let name = event.queue, !known.contains(where: { event.isAbout($0.id) }) else { continue }
+            let id = QueueID(vhost: event.vhost ?? "", name: name)
+            known.append(Queue(id: id, type: "", leader: nil, members: [], online: [], leaderlessAt: 0))
+        }
+        return known
+    }
+
     /// The times in which a link was cut or slow, oldest first.
     public var linkPeriods: [Period] {
         var periods: [Period] = []

@@ -67,6 +67,8 @@ public struct ClusterLog: Hashable, Sendable {
     public private(set) var queues: [Queue] = []
     /// The events, oldest first.
     public private(set) var events: [ClusterTimeline.Event] = []
+    /// Whether old events have had to make room for new ones.
+    public private(set) var hasDroppedEvents = false
     /// The counts of Warren's own clients; nil if none run.
     public var clients: ClusterTimeline.Clients?
     /// The precision of the times, milliseconds: the width of a bucket, or the polling interval.
@@ -136,7 +138,11 @@ public struct ClusterLog: Hashable, Sendable {
     /// Adds an event, which may be dated before the last ones.
     mutating func append(_ event: Event) {
         events.insert(event, at: events.lastIndex { $0.at <= event.at }.map { $0 + 1 } ?? 0)
-        if events.count > Self.maxEvents { events.removeFirst() }
+        guard events.count > Self.maxEvents else { return }
+        // Elections are many, and must not push out the failures that have caused them.
+        let isOfQueues = events.count { $0.queue != nil } > Self.maxEvents / 2
+        events.remove(at: events.firstIndex { ($0.queue != nil) == isOfQueues } ?? 0)
+        hasDroppedEvents = true
     }
 
     mutating func update(_ watched: [ClusterTimeline.Queue]) {

@@ -19,6 +19,7 @@ extension NodeEvidence {
     private static let margin = 500.0
     /// How long a node that has returned may take to join the others and to start its members.
     private static let joinTime = 10_000.0
+    private static let outOfService = "answers that it is not in service"
 
     /// Nil while the evidence is undecided. `old` is the node as it was last judged. `seenAt`: when its last known
     /// state was last seen. `wasWell`: whether that state was running or draining.
@@ -182,6 +183,9 @@ extension NodeEvidence {
         verdict.seenFrom = soleObserver(of: misses) ?? (pulses[name] == nil ? "" : nil)
         let observer = verdict.seenFrom.map { $0.isEmpty ? "the nodes that were asked" : $0 } ?? "the other nodes"
         if let pulse = pulses[name] {
+            if pulse.answer == .outOfService, [.down, .stopped, .starting].contains(old.state) {
+                return Verdict(state: .starting, since: pulse.since, seenAt: pulse.askedAt, evidence: Self.outOfService)
+            }
             // A node that has just returned answers before it has joined the others.
             let isJoining = old.isAway && old.state != .cutOff && last.from - pulse.since < Self.joinTime
             verdict.evidence = "answers us, but not \(observer)"
@@ -248,7 +252,7 @@ extension NodeEvidence {
         }
         if pulse?.answer == .outOfService {
             return old.isAway
-                ? Verdict(state: .starting, since: since, seenAt: time, evidence: "answers that it is not in service")
+                ? Verdict(state: .starting, since: since, seenAt: time, evidence: Self.outOfService)
                 : nil
         }
         if let times = stopped[name], time - times.upperBound < Self.joinTime || old.state == .degraded {

@@ -105,7 +105,7 @@ struct NodeEvidence: Sendable {
         if signal.isAnswered { heardAt = max(heardAt, signal.from) }
     }
 
-    /// Whether a list comes from a node that has left its cluster. The others can be forgotten only after they have stopped.
+    /// Whether a list comes from a node that has left its cluster. The others can be forgotten only while they are away.
     func isStray(_ listed: [String: NodeSignal.Reach], known: Cluster) -> Bool {
         guard listed.count == 1, let name = listed.keys.first, names.count > 1, names.contains(name) else {
             return false
@@ -114,7 +114,8 @@ struct NodeEvidence: Sendable {
         if let times = alone[name], times.upperBound - max(times.lowerBound, foundAt.values.max() ?? 0) > 600_000 {
             return false
         }
-        return known.nodes.contains { $0.name == name ? $0.state != .running : ![.down, .stopped].contains($0.state) }
+        // A node that has run all the time is what is left of the cluster, unless another one serves too.
+        return known.nodes.contains { $0.name == name ? ![.running, .minority].contains($0.state) : $0.isServing }
     }
 
     /// Drops the answers of a node, because they may have come from another one.

@@ -97,8 +97,12 @@ struct MetricsReader {
             // LavinMQ holds no messages back.
             guard let (metric, labels) = Self.metric(rest), metric != .total else { return }
             record(metric, line.count > Self.maxLineLength ? nil : Labels(queueFirst: labels))
-        } else if let labels = line.after("rabbitmq_detailed_raft_term{").flatMap({ Labels($0) }) {
-            // The line of the metadata store names no queue.
+        } else if let labels =
+            (line.after("rabbitmq_detailed_raft_term{") ?? line.after("rabbitmq_detailed_raft_term_total{")).flatMap({
+                Labels($0)
+            })
+        {
+            // The second name is that of RabbitMQ 3.13.7. The line of the metadata store names no queue.
             guard let vhost = labels.vhost?.text, let queue = labels.queue?.text,
                 vhosts?.contains(vhost.exact) != false,
                 terms.count < QueueCounts.maxSize

@@ -8,11 +8,16 @@ public struct StopCheck: Hashable, Sendable {
     /// Why ``impact`` may be worse than it seems; nil if the evidence is complete, fresh and agrees.
     public let doubt: String?
 
+    /// How old the list of queues may be, however seldom it is read.
+    private static let maxAge = Duration.seconds(20)
+
     /// Checks the loaded queues. The logs of the members are known only for the watched ones.
     public init(of node: String, _ state: MonitorState) {
         let queues = Self.queues(state)
+        // A node that starts or joins may never serve.
+        let nodes = state.cluster.nodes.map { $0.state == .starting ? ClusterNode(name: $0.name, state: .down) : $0 }
         impact = FaultImpact(
-            of: .node(node, .crash), queues: queues, nodes: state.cluster.nodes, links: state.cluster.cutLinks)
+            of: .node(node, .crash), queues: queues, nodes: nodes, links: state.cluster.cutLinks)
         doubt = Self.doubt(about: node, queues, state)
     }
 
@@ -33,6 +38,7 @@ public struct StopCheck: Hashable, Sendable {
         // A list shows a change of the nodes some seconds late.
         let changedAt = state.clusterLog.isPolled ? cluster.nodes.compactMap(\.since).max() : nil
         if state.status != .live || state.isPaused || samples.contains(where: { $0.isStale || $0.error != nil })
+            || state.time - (state.queues.sampledAt ?? .zero) > maxAge
             || changedAt.map({ state.queues.sampledAt ?? .zero < .milliseconds($0) + .seconds(5) }) == true
         {
             return "the figures are not fresh"

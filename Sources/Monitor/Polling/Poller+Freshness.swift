@@ -13,7 +13,8 @@ extension Poller {
     /// The shortest interval that the broker can bear, by what the last request has cost it.
     func backOff(_ resource: Resource) -> Duration {
         let pace = resource.pace(self)
-        return pace.backOff ?? self[resource].replyTime * pace.replyShare
+        let hasHung = self[resource].startedAt.map { $0 < heldUntil } == true
+        return pace.backOff ?? (hasHung ? .zero : self[resource].replyTime * pace.replyShare)
     }
 
     /// When the last sample of a resource becomes stale by age; `nil` if there is none, or while paused.

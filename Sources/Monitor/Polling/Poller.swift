@@ -93,6 +93,8 @@ struct Poller: Sendable {
     /// Whether the capabilities are those of a first look, because no overview has come yet.
     private(set) var isAssuming = false
     private var heldSince = Duration.zero
+    /// When the lists were last released. A request from before has waited for a silent node, and not for a busy broker.
+    private(set) var heldUntil = Duration.zero
     /// Until this time RabbitMQ may repeat an old list from its cache, also one that another client has requested.
     private var suspectUntil = Duration.zero
 
@@ -194,7 +196,7 @@ struct Poller: Sendable {
         if new.holdsLists, !care.holdsLists { heldSince = now }
         if care.holdsLists, !new.holdsLists {
             // RabbitMQ keeps an answer five times as long as it took (`management_db_cache_multiplier`).
-            suspectUntil = max(suspectUntil, now + (now - heldSince) * 6)
+            (suspectUntil, heldUntil) = (max(suspectUntil, now + (now - heldSince) * 6), now)
             for resource in resources {
                 (self[resource].failures, self[resource].error, self[resource].notBefore) = (0, nil, .zero)
             }
