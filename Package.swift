@@ -1,38 +1,255 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-let settings: [SwiftSetting] = [
-    .enableUpcomingFeature("ExistentialAny"),
-    .enableUpcomingFeature("MemberImportVisibility"),
-    .enableUpcomingFeature("InternalImportsByDefault"),
-]
+let settings = ["ExistentialAny", "MemberImportVisibility", "InternalImportsByDefault"].map {
+    SwiftSetting.enableUpcomingFeature($0)
+}
 
 /// Compiles the deliberate bugs of `PlantedFault`, with which tests show that their checks work. Not in the product.
 let plantedFaults = SwiftSetting.define("PLANTED_FAULTS", .when(configuration: .debug))
 
 /// For code that runs a few times a second, and for code that only connects other modules. Both shorten a release build.
-let small = settings + [.unsafeFlags(["-Osize"], .when(configuration: .release))]
-let cold = settings + [.unsafeFlags(["-Onone"], .when(configuration: .release))]
+let small: [SwiftSetting] = [.unsafeFlags(["-Osize"], .when(configuration: .release))]
+let cold: [SwiftSetting] = [.unsafeFlags(["-Onone"], .when(configuration: .release))]
+
+let themes: [Resource] = ["dark", "light", "high-contrast", "colour-blind-safe", "terminal", "mono"].map {
+    .embedInCode("../../../themes/\($0).yaml")
+}
+
+// MARK: The groups of Sources. A module imports only modules below it.
+
+let program = Target.executableTarget(
+    name: "warren",
+    dependencies: dependencies([
+        "AMQPClient", "AMQPServer", "Audit", "Auth", "Config", "ConsoleApp", "Diagnosis", "DrillModel", "Drills",
+        "Engine", "Journal", "Load", "LocalCluster", "ManagementClient", "ManagementModel", "ManagementServer",
+        "Messages", "MessagesModel", "Monitor", "POSIX", "Proxy", "ServerTLS", "Terminal", "CWarrenMalloc",
+        "ArgumentParser", "Logging",
+    ]), swiftSettings: settings + cold)
+
+/// What a person sees.
+let console: [Target] = [
+    module(
+        "Console/ConsoleApp",
+        [
+            "AMQP", "Audit", "Config", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementModel", "MessagesModel",
+            "Monitor", "POSIX", "Pattern", "Terminal", "Topology", "CWarrenZlib", "Yams",
+        ], flags: small, resources: themes),
+    // Tables, charts and forms. It imports no model, so it can know no panel and no queue.
+    module("Console/ConsoleKit", ["Basics", "Pattern", "Terminal"]),
+    module("Console/Terminal", ["POSIX", "CWarrenNcurses"]),
+]
+
+/// What Warren knows of a broker.
+let insight: [Target] = [
+    module("Insight/Monitor", ["Diagnosis", "DrillModel", "ManagementModel", "Pattern"]),
+    module("Insight/Diagnosis", ["Basics", "ManagementModel", "Topology"], flags: small),
+    module("Insight/Audit", ["DrillModel", "ManagementModel", "Pattern", "Topology"], flags: small),
+]
+
+/// Traffic and experiments.
+let lab: [Target] = [
+    module(
+        "Lab/Drills",
+        [
+            "AMQP", "AMQPClient", "AMQPServer", "Basics", "DrillModel", "Engine", "Load", "LocalCluster",
+            "ManagementModel", "Pattern", "NIOCore", "NIOPosix",
+        ], flags: small),
+    module("Lab/Load", ["AMQP", "AMQPClient", "ManagementModel", "Histogram", "NIOCore", "NIOPosix"]),
+]
+
+/// How it reaches a broker.
+let client: [Target] = [
+    module(
+        "Client/Messages",
+        [
+            "AMQP", "AMQPClient", "ManagementClient", "ManagementModel", "MessagesModel", "Proxy", "Topology",
+            "NIOCore", "NIOPosix",
+        ]),
+    module(
+        "Client/ManagementClient",
+        [
+            "ManagementModel", "MessagesModel", "POSIX", "Proxy", "AsyncHTTPClient", "NIOCore", "NIOHTTP1",
+            "NIOHTTPCompression", "NIOPosix", "NIOSOCKS", "NIOSSL",
+        ], flags: small),
+    module("Client/AMQPClient", ["AMQP", "Proxy", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSOCKS", "NIOSSL"]),
+    module("Client/Config", ["Proxy", "Subprocess", "SystemPackage", "Yams"], flags: cold),
+    module("Client/Proxy", []),
+]
+
+/// The embedded broker.
+let broker: [Target] = [
+    module(
+        "Broker/Broker",
+        ["AMQPServer", "Auth", "Engine", "Journal", "LocalCluster", "ManagementModel", "ManagementServer", "ServerTLS"]),
+    module(
+        "Broker/LocalCluster",
+        [
+            "AMQPServer", "Engine", "Journal", "ManagementModel", "ManagementServer", "POSIX", "ServerTLS", "Logging",
+            "NIOCore", "NIOPosix",
+        ]),
+    module(
+        "Broker/ManagementServer",
+        [
+            "Auth", "ManagementModel", "POSIX", "ServerTLS", "HTTPTypes", "Hummingbird", "HummingbirdCore", "Logging",
+            "NIOCore", "NIOHTTP1", "NIOHTTPTypes", "NIOHTTPTypesHTTP1",
+        ]),
+    module(
+        "Broker/AMQPServer",
+        [
+            "Auth", "Engine", "Journal", "ManagementModel", "POSIX", "ServerTLS", "NIOConcurrencyHelpers", "NIOCore",
+            "NIOPosix",
+        ]),
+    module("Broker/ServerTLS", ["Auth", "NIOCore", "NIOSSL", "NIOTLS", "SwiftASN1"]),
+    module(
+        "Broker/Engine",
+        [
+            "AMQP", "Auth", "Basics", "Journal", "ManagementModel", "POSIX", "Pattern", "Raft", "DequeModule",
+            "HeapModule",
+        ], flags: [plantedFaults]),
+    module("Broker/Raft", ["Basics"], flags: [plantedFaults]),
+    module("Broker/Journal", ["Basics", "POSIX", "CWarrenJournal"]),
+    module("Broker/Auth", ["POSIX", "CWarrenDigest"], linked: [.linkedLibrary("md", .when(platforms: [.linux]))]),
+]
+
+/// The vocabulary that the groups above share.
+let model: [Target] = [
+    module("Model/MessagesModel", ["AMQP", "ManagementModel", "Topology", "CWarrenZlib"]),
+    module("Model/DrillModel", ["ManagementModel"]),
+    module("Model/Topology", ["ManagementModel"]),
+    module("Model/ManagementModel", ["Pattern"]),
+    module("Model/AMQP", ["Basics"]),
+]
+
+let support: [Target] = [
+    module("Support/Pattern", ["CWarrenPCRE2"]),
+    module("Support/Basics", []),
+    module("Support/POSIX", []),
+    // CRC-32C by the processor's instruction, which Swift has no way to ask for.
+    .target(name: "CWarrenJournal", path: "Sources/Support/CWarrenJournal"),
+    systemLibrary("CWarrenNcurses"),
+    systemLibrary("CWarrenMalloc"),
+    // Recordings are gzip files, which zlib can write in pieces and read up to a cut. Bodies may be packed too.
+    systemLibrary("CWarrenZlib"),
+    // The hash functions of passwords, from the system: a package would add a quarter to the build.
+    systemLibrary("CWarrenDigest"),
+    // Regular expressions by PCRE2, the library that RabbitMQ reads them with.
+    systemLibrary("CWarrenPCRE2"),
+]
+
+// MARK: Tests and tools
+
+let testSupport = Target.target(
+    name: "WarrenTestSupport", path: "Tests/Support/TestSupport", exclude: ["scripts"], swiftSettings: settings)
+
+let tests: [Target] = [
+    test(
+        "Console/ConsoleTests",
+        [
+            "AMQP", "Audit", "Basics", "Config", "ConsoleApp", "ConsoleKit", "Diagnosis", "DrillModel",
+            "ManagementModel", "MessagesModel", "Monitor", "Pattern", "Terminal", "TestSupport", "Topology",
+        ], exclude: ["Goldens"]),
+    test("Console/TerminalTests", ["POSIX", "Terminal"]),
+    test(
+        "Insight/AuditTests",
+        [
+            "AMQP", "AMQPClient", "AMQPServer", "Audit", "DrillModel", "Engine", "LocalCluster", "ManagementClient",
+            "ManagementModel", "TestSupport",
+        ]),
+    test("Insight/DiagnosisTests", ["Diagnosis", "ManagementModel"], exclude: ["Recordings"]),
+    test("Insight/MonitorTests", ["Basics", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "TestSupport"]),
+    test(
+        "Lab/DrillsTests",
+        [
+            "AMQP", "AMQPClient", "AMQPServer", "DrillModel", "Drills", "Engine", "Load", "LocalCluster",
+            "ManagementModel", "TestSupport",
+        ]),
+    test(
+        "Client/AMQPClientTests",
+        ["AMQP", "AMQPClient", "AMQPServer", "Proxy", "NIOCore", "NIOEmbedded", "NIOPosix", "NIOSSL"],
+        exclude: ["Certificates"]),
+    test("Client/ConfigTests", ["Config", "POSIX", "Proxy"]),
+    test(
+        "Client/ManagementClientTests",
+        [
+            "ManagementClient", "ManagementModel", "MessagesModel", "Proxy", "TestSupport", "NIOCore", "NIOHTTP1",
+            "NIOPosix", "NIOSSL",
+        ]),
+    test(
+        "Client/MessagesTests",
+        [
+            "AMQP", "AMQPClient", "AMQPServer", "Auth", "Engine", "ManagementModel", "Messages", "MessagesModel",
+            "TestSupport", "Topology", "NIOCore", "NIOPosix",
+        ]),
+    test("Client/ProxyTests", ["Proxy"]),
+    test(
+        "Broker/AMQPServerTests",
+        [
+            "AMQP", "AMQPClient", "AMQPServer", "Engine", "Journal", "LocalCluster", "ManagementModel", "POSIX",
+            "TestSupport",
+        ]),
+    test("Broker/AuthTests", ["Auth"]),
+    test("Broker/BrokerTests", ["Broker", "TestSupport"]),
+    test(
+        "Broker/EngineTests",
+        ["AMQP", "Auth", "Basics", "Engine", "Journal", "ManagementModel", "Pattern", "Raft", "TestSupport"]),
+    test("Broker/JournalTests", ["Basics", "Journal", "POSIX", "CWarrenJournal"]),
+    test(
+        "Broker/ManagementServerTests",
+        [
+            "AMQP", "AMQPClient", "AMQPServer", "Auth", "Engine", "LocalCluster", "ManagementClient", "ManagementModel",
+            "ManagementServer", "TestSupport", "HTTPTypes", "Hummingbird", "HummingbirdCore", "NIOCore", "NIOEmbedded",
+            "NIOHTTP1", "NIOPosix",
+        ]),
+    test("Broker/RaftTests", ["Basics", "Raft", "TestSupport"], exclude: ["Transcripts"]),
+    test("Broker/ServerTLSTests", ["ServerTLS", "TestSupport", "NIOCore", "NIOEmbedded", "SwiftASN1"]),
+    test("Broker/SimulationTests", ["AMQP", "Basics", "Engine", "Journal", "ManagementModel", "Raft", "TestSupport"]),
+    test("Model/AMQPTests", ["AMQP", "Basics", "POSIX"]),
+    test("Model/ManagementModelTests", ["ManagementModel"]),
+    test("Model/TopologyTests", ["ManagementModel", "Topology"]),
+    test("Support/PatternTests", ["Pattern"]),
+    test("Support/TidyTests", ["TestSupport", "CWarrenTestWidth"]),
+    test(
+        "EndToEnd/ConsoleEndToEndTests",
+        [
+            "AMQP", "AMQPClient", "Basics", "ConsoleApp", "Diagnosis", "DrillModel", "ManagementClient",
+            "ManagementModel", "Messages", "MessagesModel", "Monitor", "Terminal", "TestSupport",
+        ]),
+    // How many tests run at a time. All tests are linked into one program, so only one of them depends on it.
+    .target(name: "CWarrenTestWidth", path: "Tests/Support/CWarrenTestWidth", publicHeadersPath: "."),
+]
+
+let benchmarks: [Target] = [
+    // The engine's workloads: `EngineBenchmarks` measures their time, and `Instructions` counts their instructions.
+    .target(
+        name: "Workloads", dependencies: dependencies(["AMQP", "Engine", "Journal"]),
+        path: "Tests/Tools/Benchmarks/Workloads"),
+    .executableTarget(name: "Instructions", dependencies: ["Workloads"], path: "Tests/Tools/Benchmarks/Instructions"),
+    benchmark("EngineBenchmarks", ["Workloads"]),
+    benchmark("PanelBenchmarks", dependencies(["ConsoleApp", "ManagementModel", "Monitor", "Terminal"])),
+]
+
+/// It runs the worlds of the tests, and needs the flags of `Tests/Tools/simulate`.
+let simulator: [Target] = [
+    .executableTarget(name: "simulate", dependencies: ["BrokerWorlds", "RaftWorld"], path: "Tests/Tools/Simulator"),
+    .target(
+        name: "BrokerWorlds",
+        dependencies: dependencies(["AMQP", "Basics", "Engine", "Journal", "ManagementModel", "Raft", "TestSupport"]),
+        path: "Tests/Broker/SimulationTests", exclude: ["SimulationTests.swift"]),
+    .target(
+        name: "RaftWorld", dependencies: dependencies(["Basics", "Raft", "TestSupport"]),
+        path: "Tests/Broker/RaftTests/Simulation"),
+]
+
+/// `WARREN_TOOL=benchmarks` or `simulator` builds that tool instead of the tests. A trait could not leave out the targets.
+let tool = Context.environment["WARREN_TOOL"]
 
 let package = Package(
     name: "warren",
     platforms: [.macOS(.v15)],
     products: [
         .executable(name: "warren", targets: ["warren"]),
-        .library(name: "Broker", targets: ["Broker"]),
-        .library(name: "AMQPServer", targets: ["AMQPServer"]),
-        .library(name: "LocalCluster", targets: ["LocalCluster"]),
-        .library(name: "Journal", targets: ["Journal"]),
-        .library(name: "ServerTLS", targets: ["ServerTLS"]),
-        // For `Tests/Benchmarks`, which is a package of its own.
-        .library(name: "AMQP", targets: ["AMQP"]),
-        .library(name: "Console", targets: ["Console"]),
-        .library(name: "ManagementModel", targets: ["ManagementModel"]),
-        .library(name: "Monitor", targets: ["Monitor"]),
-        .library(name: "Pagination", targets: ["Pagination"]),
-        .library(name: "Terminal", targets: ["Terminal"]),
-        // For `Tests/Simulator`, likewise.
-        .library(name: "TestSupport", targets: ["TestSupport"]),
+        .library(name: "WarrenBroker", targets: ["WarrenBroker"]),
     ],
     dependencies: [
         // The command line of `warren`: parsing, help, completion scripts.
@@ -65,314 +282,56 @@ let package = Package(
         // Latency percentiles that do not lose the tail.
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", from: "0.2.0"),
     ],
-    targets: [
-        // The C library, under one name on every platform.
-        .target(name: "POSIX", swiftSettings: settings),
-        // Leaves: they import only the C libraries.
-        .systemLibrary(name: "CNcurses"),
-        .systemLibrary(name: "CMalloc"),
-        // Recordings are gzip files, which zlib can write in pieces and read up to a cut. Bodies may be packed too.
-        .systemLibrary(name: "CZlib"),
-        .target(name: "Bytes", swiftSettings: settings),
-        .target(name: "AMQP", dependencies: ["Bytes"], swiftSettings: settings),
-        // CRC-32C by the processor's instruction, which Swift has no way to ask for.
-        .target(name: "CJournal"),
-        .target(name: "Journal", dependencies: ["Bytes", "CJournal", "POSIX"], swiftSettings: settings),
-        // The hash functions of passwords, from the system: a package would add a quarter to the build.
-        .systemLibrary(name: "CDigest"),
-        .target(
-            name: "Auth", dependencies: ["CDigest", "POSIX"], swiftSettings: settings,
-            linkerSettings: [.linkedLibrary("md", .when(platforms: [.linux]))]),
-        // Regular expressions by PCRE2, the library that RabbitMQ reads them with.
-        .systemLibrary(name: "CPCRE2"),
-        .target(name: "Pattern", dependencies: ["CPCRE2"], swiftSettings: settings),
-        .target(name: "Proxy", swiftSettings: settings),
-        .target(name: "SeededRandom", swiftSettings: settings),
-
-        .target(name: "Raft", dependencies: ["Bytes", "SeededRandom"], swiftSettings: settings + [plantedFaults]),
-        .target(name: "ManagementModel", swiftSettings: settings),
-        .target(name: "Pagination", dependencies: ["ManagementModel", "Pattern"], swiftSettings: settings),
-        .target(name: "Policy", dependencies: ["ManagementModel", "Pattern"], swiftSettings: settings),
-        .target(name: "Formatting", swiftSettings: settings),
-        .target(
-            name: "Diagnosis", dependencies: ["Formatting", "ManagementModel", "Policy", "Topology"],
-            swiftSettings: small),
-        .target(name: "Topology", dependencies: ["ManagementModel", "Policy"], swiftSettings: settings),
-        .target(
-            name: "MessagesModel", dependencies: ["AMQP", "CZlib", "ManagementModel", "Policy", "Topology"],
-            swiftSettings: settings),
-        .target(name: "DrillModel", dependencies: ["ManagementModel"], swiftSettings: settings),
-        .target(name: "Terminal", dependencies: ["CNcurses", "POSIX"], swiftSettings: settings),
-        .target(
-            name: "Broker",
-            dependencies: [
-                "Auth", "AMQP", "Bytes", "Raft", "Journal", "ManagementModel", "Pattern", "POSIX", "SeededRandom",
-                "Pagination", "Policy",
-                .product(name: "DequeModule", package: "swift-collections"),
-                .product(name: "HeapModule", package: "swift-collections"),
-            ],
-            swiftSettings: settings + [plantedFaults]),
-        .target(
-            name: "ServerTLS",
-            dependencies: [
-                "Auth",
-                .product(name: "SwiftASN1", package: "swift-asn1"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOTLS", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-            ],
-            swiftSettings: settings),
-        .target(
-            name: "AMQPServer",
-            dependencies: [
-                "Auth", "Broker", "AMQP", "Journal", "ManagementModel", "POSIX", "ServerTLS",
-                .product(name: "NIOConcurrencyHelpers", package: "swift-nio"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-            ],
-            swiftSettings: settings),
-        .target(
-            name: "AMQPClient",
-            dependencies: [
-                "AMQP", "Proxy",
-                .product(name: "NIOSOCKS", package: "swift-nio-extras"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-            ],
-            swiftSettings: settings),
-        .target(
-            name: "Messages",
-            dependencies: [
-                "AMQPClient", "AMQP", "ManagementModel", "ManagementClient", "MessagesModel", "Proxy", "Topology",
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-            ],
-            swiftSettings: settings),
-        .target(
-            name: "ManagementClient",
-            dependencies: [
-                "ManagementModel", "POSIX", "Proxy", "MessagesModel", "Pagination",
-                .product(name: "AsyncHTTPClient", package: "async-http-client"),
-                .product(name: "NIOHTTPCompression", package: "swift-nio-extras"),
-                .product(name: "NIOSOCKS", package: "swift-nio-extras"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-            ],
-            swiftSettings: small),
-        .target(
-            name: "ManagementServer",
-            dependencies: [
-                "Auth", "ManagementModel", "POSIX", "ServerTLS", "Pagination",
-                .product(name: "Hummingbird", package: "hummingbird"),
-                .product(name: "HummingbirdCore", package: "hummingbird"),
-                .product(name: "HTTPTypes", package: "swift-http-types"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOHTTPTypes", package: "swift-nio-extras"),
-                .product(name: "NIOHTTPTypesHTTP1", package: "swift-nio-extras"),
-            ],
-            swiftSettings: settings),
-        .target(
-            name: "Audit", dependencies: ["ManagementModel", "Pattern", "DrillModel", "Policy", "Topology"],
-            swiftSettings: small),
-        .target(
-            name: "Monitor", dependencies: ["Diagnosis", "ManagementModel", "Pattern", "DrillModel"],
-            swiftSettings: settings),
-        // The parts of a console. Without ManagementModel and Monitor, it can know no panel and no queue.
-        .target(name: "ConsoleKit", dependencies: ["Formatting", "Pattern", "Terminal"], swiftSettings: settings),
-        .target(
-            name: "Config",
-            dependencies: [
-                "Proxy",
-                .product(name: "Subprocess", package: "swift-subprocess"),
-                .product(name: "SystemPackage", package: "swift-system"),
-                .product(name: "Yams", package: "Yams"),
-            ],
-            swiftSettings: cold),
-        .target(
-            name: "Console",
-            dependencies: [
-                "Audit", "Config", "ConsoleKit", "CZlib", "Monitor", "Terminal", "ManagementModel", "Pattern", "POSIX",
-                "AMQP", "Diagnosis", "DrillModel", "MessagesModel", "Policy", "Topology",
-                .product(name: "Yams", package: "Yams"),
-            ],
-            resources: ["dark", "light", "high-contrast", "colour-blind-safe", "terminal", "mono"].map {
-                .embedInCode("../../themes/\($0).yaml")
-            },
-            swiftSettings: small),
-        .target(
-            name: "LocalCluster",
-            dependencies: [
-                "AMQPServer", "Broker", "Journal", "ManagementModel", "ManagementServer", "POSIX", "ServerTLS",
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-            ],
-            swiftSettings: settings),
-        .target(
-            name: "Load",
-            dependencies: [
-                "AMQPClient", "AMQP", "ManagementModel",
-                .product(name: "Histogram", package: "hdrhistogram-swift"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-            ],
-            swiftSettings: settings),
-        .target(
-            name: "Drills",
-            dependencies: [
-                "AMQPClient", "AMQP", "ManagementModel", "Pattern", "SeededRandom", "AMQPServer", "Broker",
-                "DrillModel", "Load", "LocalCluster",
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-            ],
-            swiftSettings: small),
-        .executableTarget(
-            name: "warren",
-            dependencies: [
-                "Console", "Drills", "Messages", "Monitor", "AMQPServer", "ManagementClient", "ManagementServer",
-                "Audit", "Broker", "Config", "Proxy", "Auth", "AMQPClient", "Terminal", "ManagementModel", "CMalloc",
-                "Journal", "POSIX", "ServerTLS", "DrillModel", "Load", "LocalCluster", "MessagesModel", "Diagnosis",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-                .product(name: "Logging", package: "swift-log"),
-            ],
-            swiftSettings: cold),
-
-        .testTarget(name: "AuthTests", dependencies: ["Auth"], swiftSettings: settings),
-        .testTarget(name: "AMQPTests", dependencies: ["AMQP", "POSIX", "SeededRandom"], swiftSettings: settings),
-        .testTarget(
-            name: "JournalTests", dependencies: ["Journal", "CJournal", "POSIX", "SeededRandom", "TestSupport"],
-            swiftSettings: settings),
-        .testTarget(
-            name: "RaftTests", dependencies: ["Raft", "SeededRandom", "TestSupport"], exclude: ["Transcripts"],
-            swiftSettings: settings
-        ),
-        .testTarget(name: "PatternTests", dependencies: ["Pattern"], swiftSettings: settings),
-        .testTarget(name: "PolicyTests", dependencies: ["Policy", "ManagementModel"], swiftSettings: settings),
-        .testTarget(name: "TopologyTests", dependencies: ["Topology", "ManagementModel"], swiftSettings: settings),
-        .testTarget(
-            name: "DiagnosisTests", dependencies: ["Diagnosis", "ManagementModel"], exclude: ["Recordings"],
-            swiftSettings: settings),
-        .testTarget(name: "ProxyTests", dependencies: ["Proxy"], swiftSettings: settings),
-        .testTarget(
-            name: "ManagementModelTests", dependencies: ["ManagementModel", "Pagination"], swiftSettings: settings),
-        .testTarget(name: "TerminalTests", dependencies: ["Terminal", "POSIX"], swiftSettings: settings),
-        .testTarget(
-            name: "BrokerTests",
-            dependencies: [
-                "Auth", "Broker", "Bytes", "Raft", "AMQP", "Journal", "ManagementModel", "Pattern", "SeededRandom",
-                "TestSupport", "Policy",
-            ],
-            swiftSettings: settings),
-        .testTarget(
-            name: "SimulationTests",
-            dependencies: ["Broker", "Raft", "AMQP", "Journal", "ManagementModel", "SeededRandom", "TestSupport"],
-            swiftSettings: settings),
-        .testTarget(
-            name: "ServerTLSTests",
-            dependencies: [
-                "ServerTLS", "TestSupport",
-                .product(name: "SwiftASN1", package: "swift-asn1"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOEmbedded", package: "swift-nio"),
-            ],
-            swiftSettings: settings),
-        .testTarget(
-            name: "AMQPServerTests",
-            dependencies: [
-                "AMQPServer", "AMQPClient", "Broker", "AMQP", "Journal", "ManagementModel", "POSIX", "TestSupport",
-                "LocalCluster",
-            ],
-            swiftSettings: settings),
-        .testTarget(
-            name: "AMQPClientTests",
-            dependencies: [
-                "AMQPClient", "AMQPServer", "AMQP", "Proxy",
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOEmbedded", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-            ],
-            exclude: ["Certificates"], swiftSettings: settings),
-        .testTarget(
-            name: "MessagesTests",
-            dependencies: [
-                "Messages", "AMQPClient", "AMQPServer", "AMQP", "Auth", "Broker", "ManagementModel", "MessagesModel",
-                "TestSupport", "Topology",
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-            ],
-            swiftSettings: settings),
-        .testTarget(
-            name: "ManagementClientTests",
-            dependencies: [
-                "ManagementClient", "ManagementModel", "Proxy", "TestSupport", "MessagesModel",
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOSSL", package: "swift-nio-ssl"),
-            ],
-            swiftSettings: settings),
-        .testTarget(
-            name: "ManagementServerTests",
-            dependencies: [
-                "Auth", "ManagementServer", "ManagementClient", "ManagementModel", "AMQPServer", "AMQPClient", "AMQP",
-                "Broker", "TestSupport", "LocalCluster",
-                .product(name: "Hummingbird", package: "hummingbird"),
-                .product(name: "HummingbirdCore", package: "hummingbird"),
-                .product(name: "HTTPTypes", package: "swift-http-types"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOEmbedded", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-            ],
-            swiftSettings: settings),
-        .testTarget(
-            name: "AuditTests",
-            dependencies: [
-                "Audit", "AMQP", "AMQPClient", "AMQPServer", "Broker", "ManagementModel", "ManagementClient",
-                "TestSupport", "LocalCluster", "Policy", "DrillModel",
-            ],
-            swiftSettings: settings),
-        .testTarget(name: "ConfigTests", dependencies: ["Config", "POSIX", "Proxy"], swiftSettings: settings),
-        .testTarget(
-            name: "MonitorTests",
-            dependencies: [
-                "Monitor", "ManagementModel", "DrillModel", "Pagination", "Diagnosis", "SeededRandom", "TestSupport",
-            ],
-            swiftSettings: settings),
-        .testTarget(
-            name: "ConsoleTests",
-            dependencies: [
-                "Audit", "Config", "Console", "Monitor", "Terminal", "ManagementModel", "Pattern", "POSIX",
-                "SeededRandom", "Proxy", "TestSupport", "DrillModel", "MessagesModel", "Pagination", "AMQP", "Topology",
-                "Diagnosis",
-            ],
-            exclude: ["Goldens"], swiftSettings: settings),
-        .testTarget(
-            name: "DrillsTests",
-            dependencies: [
-                "Drills", "AMQP", "AMQPClient", "AMQPServer", "Broker", "ManagementModel", "TestSupport", "DrillModel",
-                "Load", "LocalCluster",
-            ],
-            swiftSettings: settings),
-        // Which tests run; brokers, terminals and conditions with deadlines.
-        .target(name: "TestSupport", path: "Tests/TestSupport", exclude: ["scripts"], swiftSettings: settings),
-        .testTarget(
-            name: "ConsoleEndToEndTests",
-            dependencies: [
-                "AMQP", "AMQPClient", "Console", "ManagementModel", "ManagementClient", "Monitor", "Messages",
-                "Terminal", "SeededRandom", "TestSupport", "DrillModel", "MessagesModel", "Policy",
-            ],
-            swiftSettings: settings),
-        // How many tests run at a time. All tests are linked into one program, so one of them depends on it.
-        .target(name: "TestWidth", path: "Tests/TestWidth", publicHeadersPath: "."),
-        .testTarget(name: "TidyTests", dependencies: ["TestWidth"], swiftSettings: settings),
-    ],
+    targets: [[program], console, insight, lab, client, broker, model, support, [testSupport]].flatMap { $0 }
+        + (tool == "benchmarks" ? benchmarks : tool == "simulator" ? simulator : tests),
     swiftLanguageModes: [.v6]
 )
+
+if tool == "benchmarks" {
+    // Runs each benchmark many times and prints percentiles. Its default trait, a counter of allocations, needs jemalloc.
+    package.dependencies.append(.package(url: "https://github.com/ordo-one/benchmark", from: "1.38.1", traits: []))
+}
+
+// MARK: Helpers
+
+/// The module of a folder in `Sources`. Its name begins with "Warren", so that it collides with none of another package.
+@MainActor func module(
+    _ path: String, _ imports: [String], flags: [SwiftSetting] = [], resources: [Resource]? = nil,
+    linked: [LinkerSetting]? = nil
+) -> Target {
+    .target(
+        name: "Warren" + path.split(separator: "/")[1], dependencies: dependencies(imports), path: "Sources/" + path,
+        resources: resources, swiftSettings: settings + flags, linkerSettings: linked)
+}
+
+func systemLibrary(_ name: String) -> Target { .systemLibrary(name: name, path: "Sources/Support/" + name) }
+
+@MainActor func test(_ path: String, _ imports: [String], exclude: [String] = []) -> Target {
+    .testTarget(
+        name: String(path.split(separator: "/")[1]), dependencies: dependencies(imports), path: "Tests/" + path,
+        exclude: exclude,
+        swiftSettings: settings)
+}
+
+func benchmark(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
+    .executableTarget(
+        name: name, dependencies: dependencies + [.product(name: "Benchmark", package: "benchmark")],
+        path: "Tests/Tools/Benchmarks/" + name, plugins: [.plugin(name: "BenchmarkPlugin", package: "benchmark")])
+}
+
+/// Each name is a module of Warren without its prefix, a C library, or a product of another package.
+func dependencies(_ names: [String]) -> [Target.Dependency] {
+    let products = [
+        "swift-argument-parser": ["ArgumentParser"], "swift-collections": ["DequeModule", "HeapModule"],
+        "swift-nio": ["NIOConcurrencyHelpers", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix", "NIOTLS"],
+        "swift-nio-ssl": ["NIOSSL"], "async-http-client": ["AsyncHTTPClient"],
+        "swift-nio-extras": ["NIOHTTPCompression", "NIOHTTPTypes", "NIOHTTPTypesHTTP1", "NIOSOCKS"],
+        "hummingbird": ["Hummingbird", "HummingbirdCore"], "swift-http-types": ["HTTPTypes"],
+        "swift-subprocess": ["Subprocess"], "swift-system": ["SystemPackage"], "swift-asn1": ["SwiftASN1"],
+        "swift-log": ["Logging"], "Yams": ["Yams"], "hdrhistogram-swift": ["Histogram"],
+    ]
+    return names.map { name in
+        products.first { $0.value.contains(name) }.map { .product(name: name, package: $0.key) }
+            ?? .target(name: name.hasPrefix("CWarren") ? name : "Warren" + name)
+    }
+}

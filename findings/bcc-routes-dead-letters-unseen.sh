@@ -6,7 +6,7 @@
 # in it says why.
 #
 #     in hidden: key visible, x-death has ['visible'], BCC None
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker
 packages pika==1.3.2
 

@@ -9,7 +9,7 @@
 #     for billing: dead in shipping
 #     for shipping: dead in billing
 #     for shipping: dead in shipping
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker
 packages pika==1.3.2
 

@@ -7,7 +7,7 @@
 #     first node: rabbit1@…
 #     second node: rabbit2@…
 #     the second node has the queue of the first
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker --nodes 2
 packages pika==1.3.2
 

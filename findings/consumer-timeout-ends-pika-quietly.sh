@@ -7,7 +7,7 @@
 # leaves the queue without one.
 #
 #     start_consuming() returned after 3 s, channel open: True, messages left: 1
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker
 packages pika==1.5.2
 

@@ -7,7 +7,7 @@
 #
 #     disable_stats=true: ['away', 'here']
 #     disable_stats=true&enable_queue_totals=true: ['here']
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 packages pika==1.3.2
 python3 "$scripts/rabbitmq_release.py" install 4.3 >/dev/null
 

@@ -8,7 +8,7 @@
 #
 #     one start: 9 of 9 feature flags enabled, quorum queue declared
 #     first start cut short: 0 of 9 feature flags enabled, connection closed with 541
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 python3 "$scripts/rabbitmq_release.py" install 3.10 >/dev/null
 packages pika==1.3.2
 

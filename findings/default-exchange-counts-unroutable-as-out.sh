@@ -7,7 +7,7 @@
 #
 #     3.10: 5 in, 5 out, 2 dropped
 #     4.3: 5 in, 3 out, 2 dropped
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 packages pika==1.3.2
 python3 "$scripts/rabbitmq_release.py" install 3.10 4.3 >/dev/null
 

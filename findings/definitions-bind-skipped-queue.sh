@@ -8,7 +8,7 @@
 #     exported: 1 queue named amq.gen-…, 1 binding
 #     import: 400 resources_missing
 #     after: queues ['orders']
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker
 packages pika==1.3.2
 

@@ -9,7 +9,7 @@
 #     exported: exchanges ['front'], bindings ['front -> inner', 'inner -> orders']
 #     import: 400 {resources_missing,[{not_found,{resource,<<"shop">>,exchange,<<"inner">>}}]}
 #     after: exchanges ['front'], not routed
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker
 
 python3 - "$http" <<'PYTHON'

@@ -5,7 +5,7 @@
 # Seen with RabbitMQ 3.13.7 and pika 1.3.2 (4.3.6 counts none):
 #
 #     replies received: 20, drop_unroutable: 20
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 release=3.13 broker
 packages pika==1.3.2
 

@@ -7,7 +7,7 @@
 #
 #     3.10: ack, 0 messages after the restart
 #     4.3: nack, 0 messages after the restart
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 packages pika==1.3.2
 python3 "$scripts/rabbitmq_release.py" install 3.10 4.3 >/dev/null
 

@@ -8,7 +8,7 @@
 #
 #     30 subscribers delete their queues: 8646 published, 0 nacked, 8646 in the durable queue
 #     30 subscribers only disconnect: 6277 published, 51 nacked, 6277 in the durable queue
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker
 packages pika==1.5.2
 

@@ -6,7 +6,7 @@
 #
 #     3.13: running True after 5 s
 #     4.3: running False after 10 s
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 for release in 3.13 4.3; do python3 "$scripts/rabbitmq_release.py" install $release >/dev/null; done
 
 python3 - "$scripts/rabbitmq.py" <<'PYTHON'

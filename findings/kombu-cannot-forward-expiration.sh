@@ -7,7 +7,7 @@
 #
 #     read '60000'
 #     publish: ValueError: Exceeds the limit (4300 digits) for integer string conversion: value has 5000 digits; ...
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker
 packages kombu==5.7.0 amqp==5.4.2
 

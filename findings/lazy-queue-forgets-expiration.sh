@@ -8,7 +8,7 @@
 #
 #     default: original-expiration 50
 #     lazy: original-expiration None
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker --release 3.10
 packages pika==1.3.2
 

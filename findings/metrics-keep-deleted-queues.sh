@@ -6,7 +6,7 @@
 # queue_delivery_metrics drops them about every two minutes:
 #
 #     in /api/queues: 0, in /metrics/detailed: 10
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker --plugins rabbitmq_prometheus
 packages pika==1.3.2
 

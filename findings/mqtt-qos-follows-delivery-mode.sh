@@ -7,7 +7,7 @@
 #
 #     no delivery mode: QoS 0
 #     persistent: QoS 1
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 # The plugin would listen on all addresses.
 mqtt=$(python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])')
 echo "[{rabbitmq_mqtt, [{tcp_listeners, [{\"127.0.0.1\", $mqtt}]}]}]." >"$folder/advanced.config"

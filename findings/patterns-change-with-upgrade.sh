@@ -6,7 +6,7 @@
 #
 #     3.10  ^[\w-.]+$ on a-b: matches   ^a{,3}$ on aa: no match   ^\w on %C3%A9: matches
 #     4.3  ^[\w-.]+$ on a-b: refused   ^a{,3}$ on aa: matches   ^\w on %C3%A9: no match
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 
 api() {
     curl -sf --noproxy '*' -u guest:guest -H 'content-type: application/json' -X "$1" "http://127.0.0.1:$http/api/$2" "${@:3}"

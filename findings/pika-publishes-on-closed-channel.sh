@@ -8,7 +8,7 @@
 #     basic_publish: no error
 #     queue_declare: ChannelWrongStateError
 #     messages in the queue: 0
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker
 packages pika==1.5.2
 

@@ -8,7 +8,7 @@
 #     classic, limit and mode at once: 3 of 10 left
 #     classic, the mode first: 10 of 10 left
 #     quorum, limit and mode at once: 10 of 10 left
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker
 
 python3 - "$http" <<'PYTHON'

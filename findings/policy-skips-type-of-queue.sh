@@ -7,7 +7,7 @@
 #
 #     {"max-length": 5}: {"max-length":5}
 #     {"max-length": 5, "delivery-limit": 3}: {}
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker
 
 api() {

@@ -10,7 +10,7 @@
 #     b'hello', inferred: b'hello'
 #
 # pip compiles Proton: that takes half a minute and a C compiler.
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker
 packages pika==1.3.2 python-qpid-proton==0.40.0
 

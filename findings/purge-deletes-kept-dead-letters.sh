@@ -7,7 +7,7 @@
 #
 #     before: 0 ready, 0 unacknowledged, 5 dead letters
 #     after the purge: 0 ready, 0 unacknowledged, 0 dead letters
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker
 
 python3 - "$http" <<'PYTHON'

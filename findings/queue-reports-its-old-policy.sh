@@ -6,7 +6,7 @@
 #
 #     usual answer: policy cap, {'max-length': 3}
 #     disable_stats=true: policy None, {}
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker
 
 python3 - "$http" <<'PYTHON'

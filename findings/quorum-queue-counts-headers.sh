@@ -7,7 +7,7 @@
 #
 #     classic queue: b'0123456789'
 #     quorum queue: None
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker
 packages pika==1.3.2
 

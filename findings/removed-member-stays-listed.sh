@@ -8,7 +8,7 @@
 #     led by rabbit1, which is removed: accepted (202)
 #     20 s later: 3 members, node rabbit1@localhost
 #     without statistics: 2 members, node rabbit2@localhost
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker --nodes 3
 
 python3 - "$http" <<'PYTHON'

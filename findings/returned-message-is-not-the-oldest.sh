@@ -7,7 +7,7 @@
 #
 #     no delivery limit: ['1', '4', '5']
 #     delivery limit 10: ['3', '4', '5']
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 release=3.13 broker
 packages pika==1.3.2
 

@@ -8,7 +8,7 @@
 #     classic: address, tags, type, x-tags
 #     quorum: address, tags, type, x-tags
 #     stream: type, x-tags
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker
 packages pika==1.3.2
 

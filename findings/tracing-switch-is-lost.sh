@@ -6,7 +6,7 @@
 # "tracing": false afterwards. Its firehose stays silent. RabbitMQ 4.3.6 forgot none in 1,500 rounds.
 #
 #     answers [204, 204], vhosts that trace: 1 of 2
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker --release 3.10
 
 python3 - "$http" <<'PYTHON'

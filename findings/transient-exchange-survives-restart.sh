@@ -7,7 +7,7 @@
 #
 #     transient queue: gone
 #     transient exchange: there, durable False, bound to ['durable']
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 python3 "$scripts/rabbitmq_release.py" install 4.3 >/dev/null
 
 python3 - "$scripts/rabbitmq.py" "$folder/data" <<'PYTHON'

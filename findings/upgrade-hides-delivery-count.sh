@@ -7,7 +7,7 @@
 #
 #     through 4.2: [None, {'x-delivery-count': 1}, {'x-delivery-count': 2}, 'gone']
 #     through 4.3: [None, {'x-acquired-count': 1}, {'x-acquired-count': 2}, 'gone']
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 release=4.2,4.3 broker --nodes 2
 packages pika==1.3.2
 

@@ -5,7 +5,7 @@
 # Seen with RabbitMQ 4.3.6: status 200, and among the vhosts an entry without "name".
 #
 #     an entry without a name
-source "$(dirname "$0")/../Tests/TestSupport/scripts/finding.sh"
+source "$(dirname "$0")/../Tests/Support/TestSupport/scripts/finding.sh"
 broker
 
 python3 - "$http" <<'PYTHON'

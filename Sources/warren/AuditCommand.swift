@@ -1,11 +1,11 @@
 import ArgumentParser
-import Audit
-import Broker
-import Config
-import Console
 import Foundation
-import ManagementModel
-import Terminal
+import WarrenAudit
+import WarrenConfig
+import WarrenConsoleApp
+import WarrenEngine
+import WarrenManagementModel
+import WarrenTerminal
 
 /// `warren audit`: the paths on which a broker can lose messages.
 struct AuditCommand: AsyncParsableCommand {

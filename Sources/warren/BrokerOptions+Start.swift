@@ -1,12 +1,12 @@
-import AMQPServer
-import Auth
-import Broker
-import Journal
-import LocalCluster
-import ManagementModel
-import ManagementServer
-import ServerTLS
-import Terminal
+import WarrenAMQPServer
+import WarrenAuth
+import WarrenEngine
+import WarrenJournal
+import WarrenLocalCluster
+import WarrenManagementModel
+import WarrenManagementServer
+import WarrenServerTLS
+import WarrenTerminal
 
 extension BrokerOptions {
     /// Starts the broker, and its management API if `--http-port` or `defaultHTTPPort` gives a port. With `tls` both get

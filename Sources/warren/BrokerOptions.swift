@@ -1,14 +1,14 @@
-import AMQPServer
 import ArgumentParser
-import Auth
-import Broker
-import Console
 import Foundation
-import Journal
-import LocalCluster
-import ManagementModel
-import ManagementServer
-import Terminal
+import WarrenAMQPServer
+import WarrenAuth
+import WarrenConsoleApp
+import WarrenEngine
+import WarrenJournal
+import WarrenLocalCluster
+import WarrenManagementModel
+import WarrenManagementServer
+import WarrenTerminal
 
 /// The options of every command that starts a broker.
 struct BrokerOptions: ParsableArguments {

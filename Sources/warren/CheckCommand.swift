@@ -1,10 +1,10 @@
 import ArgumentParser
-import Config
-import Console
-import Diagnosis
 import Foundation
-import ManagementModel
-import Monitor
+import WarrenConfig
+import WarrenConsoleApp
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
 
 /// `warren check`: the console's diagnosis, for cron, CI and scripts.
 struct CheckCommand: AsyncParsableCommand {

@@ -1,13 +1,13 @@
-import AMQPServer
 import ArgumentParser
-import Config
-import Console
-import LocalCluster
-import ManagementClient
-import ManagementModel
-import Messages
-import Monitor
-import Terminal
+import WarrenAMQPServer
+import WarrenConfig
+import WarrenConsoleApp
+import WarrenLocalCluster
+import WarrenManagementClient
+import WarrenManagementModel
+import WarrenMessages
+import WarrenMonitor
+import WarrenTerminal
 
 /// `warren` without a subcommand: the console, on a remote broker or on the one in this process.
 struct ConsoleCommand: AsyncParsableCommand, ConsoleHost {

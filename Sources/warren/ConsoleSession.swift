@@ -1,9 +1,9 @@
-import Console
-import Drills
 import Foundation
-import ManagementModel
-import POSIX
-import Terminal
+import WarrenConsoleApp
+import WarrenDrills
+import WarrenManagementModel
+import WarrenPOSIX
+import WarrenTerminal
 
 /// Opens the console on endpoints and waits for its end; without a terminal, prints a snapshot instead.
 struct ConsoleSession {

@@ -1,10 +1,10 @@
 import ArgumentParser
-import Config
-import Console
 import Foundation
-import ManagementClient
-import ManagementModel
-import Terminal
+import WarrenConfig
+import WarrenConsoleApp
+import WarrenManagementClient
+import WarrenManagementModel
+import WarrenTerminal
 
 /// `warren definitions`: exports, compares and imports definitions, for scripts.
 struct DefinitionsCommand: ParsableCommand {

@@ -1,14 +1,14 @@
-import AMQPClient
-import AMQPServer
 import ArgumentParser
-import Broker
-import Console
-import Drills
-import Load
-import LocalCluster
-import ManagementModel
-import Monitor
-import Terminal
+import WarrenAMQPClient
+import WarrenAMQPServer
+import WarrenConsoleApp
+import WarrenDrills
+import WarrenEngine
+import WarrenLoad
+import WarrenLocalCluster
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
 
 /// `warren demo`: the console on a throw-away broker with traffic.
 struct DemoCommand: AsyncParsableCommand, ConsoleHost {

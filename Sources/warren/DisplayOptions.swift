@@ -1,8 +1,8 @@
 import ArgumentParser
-import Config
-import Console
 import Foundation
-import Monitor
+import WarrenConfig
+import WarrenConsoleApp
+import WarrenMonitor
 
 /// How the console looks and what it may do.
 struct DisplayOptions: ParsableArguments {

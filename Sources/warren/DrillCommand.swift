@@ -1,14 +1,14 @@
-import AMQPClient
 import ArgumentParser
-import Console
-import DrillModel
-import Drills
 import Foundation
-import ManagementClient
-import ManagementModel
-import Messages
-import Proxy
-import Terminal
+import WarrenAMQPClient
+import WarrenConsoleApp
+import WarrenDrillModel
+import WarrenDrills
+import WarrenManagementClient
+import WarrenManagementModel
+import WarrenMessages
+import WarrenProxy
+import WarrenTerminal
 
 /// `warren drill`: experiments that prove or refute what is said about a broker's reliability.
 struct DrillCommand: ParsableCommand {

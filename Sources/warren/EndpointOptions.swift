@@ -1,10 +1,10 @@
 import ArgumentParser
-import Config
-import Console
 import Foundation
-import ManagementClient
-import ManagementModel
-import Terminal
+import WarrenConfig
+import WarrenConsoleApp
+import WarrenManagementClient
+import WarrenManagementModel
+import WarrenTerminal
 
 /// The options that name a remote broker.
 struct EndpointOptions: ParsableArguments {

@@ -1,8 +1,8 @@
-import Console
 import Foundation
-import LocalCluster
 import Logging
-import Terminal
+import WarrenConsoleApp
+import WarrenLocalCluster
+import WarrenTerminal
 
 extension EventLog {
     /// The log of brokers in the console's own process, beside the action log. Nil if the file cannot be written: the

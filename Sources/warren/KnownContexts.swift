@@ -1,7 +1,7 @@
-import Config
-import Console
 import Foundation
-import ManagementModel
+import WarrenConfig
+import WarrenConsoleApp
+import WarrenManagementModel
 
 /// The contexts of the configuration, as a console uses them beside the broker that it starts on.
 struct KnownContexts {

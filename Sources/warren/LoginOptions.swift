@@ -1,6 +1,6 @@
 import ArgumentParser
-import Auth
-import Config
+import WarrenAuth
+import WarrenConfig
 
 /// A user and its password: the login at a remote broker, or an administrator of the broker in this process.
 struct LoginOptions: ParsableArguments {

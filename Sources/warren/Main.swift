@@ -1,8 +1,8 @@
 import ArgumentParser
-import CMalloc
+import CWarrenMalloc
 import Foundation
-import POSIX
-import Terminal
+import WarrenPOSIX
+import WarrenTerminal
 
 /// The start of the program: parses and runs the command, and turns an error into a message and an exit code.
 @main

@@ -1,13 +1,13 @@
 import ArgumentParser
-import Config
-import Console
 import Foundation
-import ManagementClient
-import ManagementModel
-import Messages
-import MessagesModel
 import Synchronization
-import Terminal
+import WarrenConfig
+import WarrenConsoleApp
+import WarrenManagementClient
+import WarrenManagementModel
+import WarrenMessages
+import WarrenMessagesModel
+import WarrenTerminal
 
 /// `warren messages`: saves, restores and moves the messages of a queue, for scripts.
 struct MessagesCommand: ParsableCommand {

@@ -1,7 +1,7 @@
-import Config
-import Console
-import Drills
 import Foundation
+import WarrenConfig
+import WarrenConsoleApp
+import WarrenDrills
 
 /// Crashes and restarts nodes with the user's shell commands.
 struct NodeCommands: NodeControl {

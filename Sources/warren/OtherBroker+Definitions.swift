@@ -1,8 +1,8 @@
-import Config
-import Console
 import Foundation
-import ManagementClient
-import ManagementModel
+import WarrenConfig
+import WarrenConsoleApp
+import WarrenManagementClient
+import WarrenManagementModel
 
 extension OtherBroker {
     /// Connects to the broker and reads its definitions. An endpoint closes its connections when it is dropped.

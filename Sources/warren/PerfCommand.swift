@@ -1,11 +1,11 @@
-import AMQPClient
 import ArgumentParser
 import Foundation
-import Load
-import ManagementClient
-import Messages
-import Proxy
-import Terminal
+import WarrenAMQPClient
+import WarrenLoad
+import WarrenManagementClient
+import WarrenMessages
+import WarrenProxy
+import WarrenTerminal
 
 /// `warren perf`: load on one broker, or on several side by side.
 struct PerfCommand: AsyncParsableCommand {

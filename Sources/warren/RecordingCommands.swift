@@ -1,9 +1,9 @@
 import ArgumentParser
-import Console
 import Foundation
-import ManagementClient
-import ManagementModel
-import Terminal
+import WarrenConsoleApp
+import WarrenManagementClient
+import WarrenManagementModel
+import WarrenTerminal
 
 /// `warren record`: writes what a console would see, without a terminal.
 struct RecordCommand: AsyncParsableCommand {

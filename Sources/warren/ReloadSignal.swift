@@ -1,8 +1,8 @@
 import Dispatch
-import LocalCluster
 import Logging
-import POSIX
-import ServerTLS
+import WarrenLocalCluster
+import WarrenPOSIX
+import WarrenServerTLS
 
 /// While it exists, SIGHUP reads the TLS files again instead of ending the process.
 final class ReloadSignal {

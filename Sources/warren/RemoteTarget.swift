@@ -1,14 +1,14 @@
-import AMQPClient
-import Config
-import Console
-import Drills
 import Foundation
-import ManagementClient
-import ManagementModel
-import Messages
-import Monitor
-import Proxy
 import Synchronization
+import WarrenAMQPClient
+import WarrenConfig
+import WarrenConsoleApp
+import WarrenDrills
+import WarrenManagementClient
+import WarrenManagementModel
+import WarrenMessages
+import WarrenMonitor
+import WarrenProxy
 
 /// A remote broker: its endpoints with the settings that belong to them.
 struct RemoteTarget {

@@ -1,10 +1,10 @@
-import AMQPClient
-import Broker
-import Drills
 import Foundation
-import LocalCluster
-import ManagementModel
-import Messages
+import WarrenAMQPClient
+import WarrenDrills
+import WarrenEngine
+import WarrenLocalCluster
+import WarrenManagementModel
+import WarrenMessages
 
 extension RunningServices {
     var uris: [AMQPURI] { get throws { try amqpAddresses.map { try AMQPURI("amqp://\($0)") } } }

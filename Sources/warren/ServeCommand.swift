@@ -1,11 +1,11 @@
-import AMQPServer
 import ArgumentParser
 import Foundation
-import Journal
-import LocalCluster
 import Logging
-import ManagementServer
-import Terminal
+import WarrenAMQPServer
+import WarrenJournal
+import WarrenLocalCluster
+import WarrenManagementServer
+import WarrenTerminal
 
 /// `warren serve`: the broker without the console.
 struct ServeCommand: AsyncParsableCommand {

@@ -1,9 +1,9 @@
 import ArgumentParser
-import Config
-import Console
-import ManagementClient
-import ManagementModel
-import Terminal
+import WarrenConfig
+import WarrenConsoleApp
+import WarrenManagementClient
+import WarrenManagementModel
+import WarrenTerminal
 
 /// `warren snapshot`: prints the state of a broker once, as text or JSON.
 struct SnapshotCommand: AsyncParsableCommand {

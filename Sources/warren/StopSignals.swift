@@ -1,6 +1,6 @@
 import Dispatch
-import POSIX
 import Synchronization
+import WarrenPOSIX
 
 /// Signals, by default SIGTERM and SIGINT, as something to wait for, so that a stop is clean.
 final class StopSignals: @unchecked Sendable {

@@ -1,8 +1,8 @@
 import ArgumentParser
-import Broker
-import LocalCluster
 import Logging
-import ServerTLS
+import WarrenEngine
+import WarrenLocalCluster
+import WarrenServerTLS
 
 /// The options that give a broker ports with TLS.
 struct TLSArguments: ParsableArguments {

@@ -1,7 +1,7 @@
 import ArgumentParser
-import Broker
-import Config
-import Console
+import WarrenConfig
+import WarrenConsoleApp
+import WarrenEngine
 
 /// `warren`: the list of subcommands. It has the options of the console, so that they may stand before a subcommand.
 struct WarrenCommand: AsyncParsableCommand {

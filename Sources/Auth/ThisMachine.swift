@@ -1,9 +1,0 @@
-/// Recognizes clients on this machine.
-public enum ThisMachine {
-    /// Whether a connection came from this machine: from a loopback address (RFC 1122 §3.2.1.3, RFC 4291 §2.5.3; also
-    /// IPv4 mapped to IPv6), or from the same address that it went to.
-    public static func isSource(_ address: String?, of own: String?) -> Bool {
-        guard let address else { return false }
-        return address == "::1" || address.hasPrefix("127.") || address.hasPrefix("::ffff:127.") || address == own
-    }
-}

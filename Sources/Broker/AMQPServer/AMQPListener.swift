@@ -1,0 +1,114 @@
+package import NIOCore
+internal import NIOPosix
+internal import WarrenAuth
+internal import WarrenEngine
+internal import WarrenManagementModel
+package import WarrenServerTLS
+
+/// Why a listener could not be opened.
+package struct ListenError: Error, Hashable, CustomStringConvertible, Sendable {
+    /// The address that was asked for.
+    package let host: String
+    /// The port that was asked for.
+    package let port: Int
+    /// Whether the port is already in use.
+    package let isTaken: Bool
+    /// The operating system's error text.
+    package let reason: String
+
+    package init(host: String, port: Int, isTaken: Bool, reason: String) {
+        (self.host, self.port, self.isTaken, self.reason) = (host, port, isTaken, reason)
+    }
+
+    /// What happened and where.
+    package var description: String {
+        isTaken ? "port \(port) on \(host) is taken" : "cannot listen on \(host):\(port): \(reason)"
+    }
+}
+
+extension ListenError {
+    /// What NIO reports, in plain words.
+    package init(host: String, port: Int, _ error: any Error) {
+        let code = (error as? IOError)?.errnoCode
+        let reason =
+            switch error {
+            case is SocketAddressError.UnknownHost: "no machine of that name is known"
+            default: code.map { String(cString: strerror($0)) } ?? "\(error)"
+            }
+        self.init(host: host, port: port, isTaken: code == EADDRINUSE, reason: reason)
+    }
+}
+
+/// A port for AMQP over TLS.
+package struct AMQPSPort: Sendable {
+    /// The port; 0 means any free one.
+    package var number: Int
+    /// The certificate, and what is asked of clients.
+    package var tls: ServerTLS
+
+    /// Any free port unless told otherwise.
+    package init(_ number: Int = 0, tls: ServerTLS) {
+        self.number = number
+        self.tls = tls
+    }
+}
+
+/// An AMQP port of a node. Its connections live on the node's loop.
+package struct AMQPListener {
+    let channel: any NIOCore.Channel
+    let isEncrypted: Bool
+
+    /// Unsent bytes of one socket: above `high` its deliveries pause, below `low` they continue.
+    static let writeWaterMark = ChannelOptions.Types.WriteBufferWaterMark(low: 262_144, high: 1_048_576)
+    /// Reads of one socket before other work of the loop has its turn.
+    static let readsPerTurn: UInt = 4
+
+    /// Opens a port; 0 means any free one.
+    static func open(host: String, port: Int, tls: ServerTLS?, driver: NodeDriver) async throws -> AMQPListener {
+        do {
+            return AMQPListener(
+                channel: try await bind(host: host, port: port, tls: tls, driver: driver).get(), isEncrypted: tls != nil
+            )
+        } catch {
+            throw ListenError(host: host, port: port, error)
+        }
+    }
+
+    /// Opens a listening socket whose connections go to the driver's node.
+    package static func bind(host: String, port: Int, tls: ServerTLS?, driver: NodeDriver) -> EventLoopFuture<
+        any NIOCore.Channel
+    > {
+        ServerBootstrap(group: driver.eventLoop, childGroup: driver.eventLoop)
+            .serverChannelOption(.backlog, value: 1024)
+            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
+            .childChannelOption(.maxMessagesPerRead, value: readsPerTurn)
+            .childChannelOption(
+                .recvAllocator, value: AdaptiveRecvByteBufferAllocator(minimum: 1024, initial: 4096, maximum: 131_072)
+            )
+            .childChannelOption(.writeBufferWaterMark, value: writeWaterMark)
+            .childChannelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    let isRoomy = try channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(
+                        of: NIOBSDSocket.Handle.self, OpenFiles.hasRoom)
+                    // Throwing here closes the socket.
+                    guard isRoomy ?? true else { throw ChannelError.ioOnClosedChannel }
+                    try tls?.encrypt(channel)
+                    try channel.pipeline.syncOperations.addHandler(
+                        ConnectionHandler(driver: driver, isEncrypted: tls != nil))
+                }
+            }
+            .bind(host: host, port: port)
+    }
+
+    /// The listener as the management API reports it.
+    func description(node: String) -> Listener {
+        Listener(node: node, protocol: Self.protocolName(isEncrypted: isEncrypted), ipAddress: host, port: port)
+    }
+
+    /// RabbitMQ's name for the protocol of a listener.
+    package static func protocolName(isEncrypted: Bool) -> String { isEncrypted ? "amqp/ssl" : "amqp" }
+
+    var host: String { channel.localAddress?.ipAddress ?? "" }
+    var port: Int { channel.localAddress?.port ?? 0 }
+}

@@ -1,0 +1,214 @@
+internal import NIOCore
+internal import WarrenAuth
+internal import WarrenEngine
+internal import WarrenPOSIX
+internal import WarrenServerTLS
+
+/// Moves one connection's bytes between its socket and the node; knows nothing of AMQP.
+final class ConnectionHandler: ChannelInboundHandler, Transport {
+    typealias InboundIn = ByteBuffer
+    typealias OutboundOut = ByteBuffer
+
+    /// Outbound bytes that a client may leave unread before the broker stops reading from it.
+    static let maxUnreadBytes = 4 << 20
+    /// How long a finished connection may take to send its last bytes.
+    private static let lastFlush = TimeAmount.seconds(5)
+
+    private let driver: NodeDriver
+    private let isEncrypted: Bool
+    private var connection: Connection?
+    private var context: ChannelHandlerContext?
+    /// Received bytes that the connection has not parsed: part of a frame, or everything while it does not want to
+    /// read.
+    private var unused: ByteBuffer?
+    /// The connection left `unused` because it did not want to read. `isReading` does not tell this: the connection may
+    /// want to read again before `update` asks it.
+    private var hasStopped = false
+    private var isReading = true
+    private var isClosing = false
+    private var hasLastDeadline = false
+    private var pacing = ReadPacing()
+    /// Whether a pause of `pacing` is under way.
+    private var isPausing = false
+    /// Whether the socket may have left something unsent. Asking it for all connections would take long.
+    private var mayHaveUnsent = false
+
+    init(driver: NodeDriver, isEncrypted: Bool) {
+        self.driver = driver
+        self.isEncrypted = isEncrypted
+    }
+
+    func channelActive(context: ChannelHandlerContext) {
+        self.context = context
+        // Before the TLS handshake, so that a crash of the node ends that too.
+        driver.opened(self)
+        if !isEncrypted { accept(tls: nil, context) }
+    }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if let tls = event as? ClientTLS { accept(tls: tls, context) }
+    }
+
+    /// Hands the connection to the node.
+    private func accept(tls: ClientTLS?, _ context: ChannelHandlerContext) {
+        guard let node = driver.node, !driver.hasEnded else {
+            context.close(promise: nil)
+            return
+        }
+        func text(_ address: SocketAddress?) -> String {
+            address.map { "\($0.ipAddress ?? "local"):\($0.port ?? 0)" } ?? "unknown"
+        }
+        let connection = node.accept(
+            peer: text(context.remoteAddress), local: text(context.localAddress),
+            isFromThisMachine: ThisMachine.isSource(
+                context.remoteAddress?.ipAddress, of: context.localAddress?.ipAddress), now: driver.now)
+        connection.tls = tls
+        connection.transport = self
+        self.connection = connection
+        driver.tick()
+    }
+
+    /// Closes the socket with a reset, as the system does for a dead process with unread bytes. The node is not told.
+    func abort() {
+        connection?.transport = nil
+        connection = nil
+        isClosing = true
+        guard let context else { return }
+        if let socket = context.channel as? any SocketOptionProvider {
+            // If this fails, the client sees an orderly close instead of a reset.
+            _ = socket.setSoLinger(linger(l_onoff: 1, l_linger: 0))
+        }
+        context.closeBeneathTLS()
+    }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        var bytes = unwrapInboundIn(data)
+        if var kept = unused {
+            unused = nil
+            kept.writeBuffer(&bytes)
+            bytes = kept
+        }
+        consume(bytes)
+    }
+
+    private func consume(_ bytes: consuming ByteBuffer) {
+        guard let connection, let node = driver.node else { return }
+        let used = bytes.withUnsafeReadableBytes { node.receive($0, on: connection, now: driver.now) }
+        guard used < bytes.readableBytes else { return }
+        bytes.moveReaderIndex(forwardBy: used)
+        // Copied, so that a part of a frame does not keep a whole receive buffer in memory.
+        var rest = ByteBufferAllocator().buffer(capacity: bytes.readableBytes)
+        rest.writeBuffer(&bytes)
+        unused = rest
+        hasStopped = !connection.wantsReading
+    }
+
+    func channelReadComplete(context: ChannelHandlerContext) {
+        if !isPausing, let connection,
+            pacing.shouldPause(afterReading: connection.takePublishesInRow(), at: driver.now.nanoseconds)
+        {
+            pause(context)
+        }
+        driver.tick()
+    }
+
+    /// Leaves the socket unread for a moment; see `ReadPacing`.
+    private func pause(_ context: ChannelHandlerContext) {
+        isPausing = true
+        setReading(false, context)
+        context.eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(Int64(ReadPacing.pauseNanoseconds))) {
+            [self] in
+            isPausing = false
+            if let connection { update(connection) }
+        }
+    }
+
+    func channelWritabilityChanged(context: ChannelHandlerContext) {
+        // This may be called by a write inside a tick, so the next tick does the rest.
+        connection?.transportIsWritable(context.channel.isWritable)
+        driver.scheduleTick()
+    }
+
+    func channelInactive(context: ChannelHandlerContext) {
+        connection?.transportClosed()
+        connection = nil
+        self.context = nil
+        driver.closed(self)
+        driver.scheduleTick()
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        // After any error, such as a reset by the client, this connection is over. `channelInactive` frees what it
+        // held.
+        context.close(promise: nil)
+    }
+
+    // MARK: Transport
+
+    func update(_ connection: Connection) {
+        guard let context, !isClosing else { return }
+        if connection.isFinished {
+            let box = NIOLoopBound(context, eventLoop: context.eventLoop)
+            if !hasLastDeadline {
+                hasLastDeadline = true
+                // Closes even if the client never reads the last bytes, or never hangs up.
+                context.eventLoop.scheduleTask(in: Self.lastFlush) { box.value.close(promise: nil) }
+            }
+            isClosing = !connection.awaitsHangUp
+            sendAll(connection, context)
+            guard isClosing else { return setReading(true, context) }
+            context.writeAndFlush(wrapOutboundOut(ByteBuffer())).whenComplete { _ in
+                box.value.close(promise: nil)
+            }
+            return
+        }
+        if context.channel.isWritable { sendAll(connection, context) }
+        var unsent = 0
+        connection.withOutbound {
+            unsent = $0.count
+            return false
+        }
+        setReading(connection.wantsReading && !isPausing && unsent < Self.maxUnreadBytes, context)
+    }
+
+    private func sendAll(_ connection: Connection, _ context: ChannelHandlerContext) {
+        var buffer = ByteBuffer()
+        connection.withOutbound { bytes in
+            buffer = context.channel.allocator.buffer(capacity: bytes.count)
+            buffer.writeBytes(bytes)
+            return true
+        }
+        // Written after `withOutbound` has returned: writing may call back, and the callback may add outbound bytes.
+        guard buffer.readableBytes > 0 else { return }
+        mayHaveUnsent = true
+        context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
+    }
+
+    var unsentBytes: Int {
+        guard mayHaveUnsent else { return 0 }
+        let bytes = (try? context?.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
+        mayHaveUnsent = bytes > 0
+        return bytes
+    }
+
+    private func setReading(_ wanted: Bool, _ context: ChannelHandlerContext) {
+        if wanted != isReading {
+            isReading = wanted
+            // Fails only on a channel that is closed already.
+            try? context.channel.syncOptions?.setOption(.autoRead, value: wanted)
+        }
+        guard wanted, hasStopped else { return }
+        hasStopped = false
+        guard unused != nil else { return }
+        let loop = NIOLoopBound(self, eventLoop: context.eventLoop)
+        context.eventLoop.execute { loop.value.consumeKept() }
+    }
+
+    /// Parses the kept bytes, unless `channelRead` has already done so together with newer ones.
+    private func consumeKept() {
+        guard let kept = unused else { return }
+        unused = nil
+        consume(kept)
+        driver.tick()
+    }
+}

@@ -1,0 +1,213 @@
+internal import Dispatch
+internal import Foundation
+internal import NIOConcurrencyHelpers
+package import NIOCore
+package import WarrenEngine
+package import WarrenJournal
+
+/// Drives one node on one event loop: passes the time in, ticks after every batch of bytes, sleeps until the node's
+/// next deadline.
+///
+/// Any thread may call `perform`, `stop` and `awaitStorageFailure`; everything else belongs to the event loop.
+package final class NodeDriver: NodeLoop, @unchecked Sendable {
+    let eventLoop: any EventLoop
+    /// Only touched on the loop. Kept after `stop`: connections call it until their sockets are closed.
+    package private(set) var node: Node?
+    /// Whether the node has ended and accepts no more work; only touched on the loop.
+    private(set) var hasEnded = false
+    private var isTickScheduled = false
+    private var alarm: Scheduled<Void>?
+    private var alarmDeadline: Instant?
+    /// Whether `perform` refuses new work; locked, because any thread may call it.
+    private let isStopped = NIOLockedValueBox(false)
+    /// The node's files; nil without a data directory.
+    private var storage: FileStorage?
+    private let storageFailure = NIOLockedValueBox(FailureWatch())
+    /// The handlers of the node's open connections; only touched on the loop.
+    private var handlers: [ObjectIdentifier: ConnectionHandler] = [:]
+    /// Called on the loop before and after every tick. `beforeTick` delivers messages from other nodes.
+    package var beforeTick: ((Node, Instant) -> Void)?
+    package var afterTick: ((Node) -> Void)?
+    private(set) var meter = TickMeter()
+
+    package init(eventLoop: any EventLoop) { self.eventLoop = eventLoop }
+
+    /// Creates the node on the loop and recovers it from its data directory, if it has one. `membership` makes it a
+    /// member of a cluster; `incarnation` grows with every start. `isJournalGone`: the directory once held a journal
+    /// and holds none now. Throws `StorageError` if the directory cannot be used or read.
+    package func start(
+        _ configuration: NodeConfiguration, data: DataOptions?,
+        membership: ((_ incarnation: UInt64) -> ClusterConfiguration)? = nil, isJournalGone: Bool = false,
+        progress: (DataDirectory.Progress) -> Void
+    ) throws -> RecoverySummary? {
+        eventLoop.preconditionInEventLoop()
+        var configuration = configuration
+        let wall = UInt64(Date().timeIntervalSince1970 * 1_000_000_000)
+        configuration.clockOffset = wall - now.nanoseconds
+        var summary: RecoverySummary?
+        let node: Node
+        if let data {
+            let directory = try DataDirectory(path: data.path, isMember: membership != nil)
+            guard !isJournalGone || data.salvages else { throw directory.isGone }
+            if let membership {
+                let seconds = UInt64(Date().timeIntervalSince1970)
+                configuration.cluster = membership(try directory.raiseIncarnation(above: seconds))
+            }
+            let files = FileStorage(
+                directory, sync: data.sync, roomBytes: FileStorage.room(for: configuration.segmentBytes)
+            ) { [eventLoop] in eventLoop.execute($0) }
+            configuration.storage = files
+            // A cluster node's incarnation is stored beside its journal. A single node uses the wall clock. If that was
+            // set back, the node corrects the number.
+            if configuration.cluster == nil { configuration.incarnation = wall }
+            node = Node(configuration, now: now)
+            summary = try node.recover(salvages: data.salvages) { visit throws(StorageError) in
+                var recovered = try directory.recover(salvages: data.salvages, progress: progress, visit)
+                if isJournalGone { recovered.damage = [.gone] }
+                return recovered
+            }
+            storage = files
+        } else {
+            node = Node(configuration, now: now)
+        }
+        node.wake = { [unowned self] in scheduleTick() }
+        node.onStorageFailure = { [storageFailure] error in storageFailure.withLockedValue { $0.fail(error) } }
+        self.node = node
+        // The start may have journaled something.
+        scheduleTick()
+        return summary
+    }
+
+    /// Waits until the disk fails; nil if the node ends first.
+    package func awaitStorageFailure() async -> StorageError? {
+        await withCheckedContinuation { continuation in
+            storageFailure.withLockedValue { $0.wait(continuation) }
+        }
+    }
+
+    /// Refuses new work, finishes the work accepted before, then ends the node.
+    package func stop() async throws {
+        isStopped.withLockedValue { $0 = true }
+        try await eventLoop.submit { [self] in
+            node?.shutDown(now: now)
+            hasEnded = true
+            alarm?.cancel()
+        }.get()
+        // All writes must be on the disk before the directory is released.
+        await withCheckedContinuation { continuation in
+            eventLoop.execute { [self] in
+                guard let node else { return continuation.resume() }
+                node.whenWritten { continuation.resume() }
+            }
+        }
+        storage?.close()
+        storageFailure.withLockedValue { $0.end() }
+    }
+
+    /// Ends the node as if its process had died: resets its sockets and writes nothing more. Returns its files; closing
+    /// them blocks, so the caller does it off the loop.
+    package func crash() -> FileStorage? {
+        eventLoop.preconditionInEventLoop()
+        isStopped.withLockedValue { $0 = true }
+        hasEnded = true
+        alarm?.cancel()
+        storage?.abandon()
+        let closing = handlers.values
+        handlers = [:]
+        for handler in closing { handler.abort() }  // order-free: each by itself
+        node?.abandon(now: now)
+        node = nil
+        (beforeTick, afterTick) = (nil, nil)
+        storageFailure.withLockedValue { $0.end() }
+        defer { storage = nil }
+        return storage
+    }
+
+    func opened(_ handler: ConnectionHandler) { handlers[ObjectIdentifier(handler)] = handler }
+
+    func closed(_ handler: ConnectionHandler) { handlers[ObjectIdentifier(handler)] = nil }
+
+    package var now: Instant { Instant(nanoseconds: DispatchTime.now().uptimeNanoseconds) }
+
+    /// Pause between two ticks of a node that has more to do. The event loop runs all due tasks before it reads its
+    /// sockets again, so without a pause all clients would wait until the last tick.
+    private static let pauseNanoseconds: UInt64 = 10_000
+
+    /// Runs a tick and schedules the next one.
+    package func tick() {
+        guard let node, !hasEnded else { return }
+        let begin = now
+        if meter.longest != nil { meter.tickBegins(at: begin) }
+        beforeTick?(node, begin)
+        let outcome = node.tick(now: begin)
+        if meter.longest != nil { meter.tickEnds(at: now) }
+        afterTick?(node)
+        if let deadline = outcome.hasMore ? begin : outcome.nextDeadline { setAlarm(deadline) }
+    }
+
+    func scheduleTick() {
+        guard !isTickScheduled else { return }
+        isTickScheduled = true
+        eventLoop.execute { [self] in
+            isTickScheduled = false
+            tick()
+        }
+    }
+
+    /// Runs a tick at a time, or after the pause if that is later.
+    private func setAlarm(_ deadline: Instant, pause: UInt64 = NodeDriver.pauseNanoseconds) {
+        let time = max(deadline, Instant(nanoseconds: now.nanoseconds + pause))
+        if let alarmDeadline, alarmDeadline <= time { return }
+        alarm?.cancel()
+        alarmDeadline = time
+        alarm = eventLoop.scheduleTask(deadline: NIODeadline.uptimeNanoseconds(time.nanoseconds)) { [self] in
+            alarmDeadline = nil
+            tick()
+        }
+        // A debug build may take most of the pause to set the alarm. Then the pause begins again, twice as long.
+        guard now.nanoseconds + pause / 2 > time.nanoseconds else { return }
+        alarmDeadline = nil
+        setAlarm(deadline, pause: pause * 2)
+    }
+
+    /// Begins a new measurement of the longest tick.
+    func measureTicks() { meter.start() }
+
+    package func perform(_ work: @escaping @Sendable (Node?) -> Void) {
+        let isTaken = isStopped.withLockedValue { isStopped in
+            if !isStopped {
+                eventLoop.execute { [self] in
+                    // The clock of an idle node is behind, because it did not tick.
+                    node?.advance(to: now)
+                    work(hasEnded ? nil : node)
+                    tick()
+                }
+            }
+            return !isStopped
+        }
+        if !isTaken { work(nil) }
+    }
+}
+
+/// Tasks that wait for the disk to fail.
+private struct FailureWatch {
+    private var error: StorageError?
+    private var hasEnded = false
+    private var waiting: [CheckedContinuation<StorageError?, Never>] = []
+
+    mutating func wait(_ continuation: CheckedContinuation<StorageError?, Never>) {
+        if error != nil || hasEnded { return continuation.resume(returning: error) }
+        waiting.append(continuation)
+    }
+
+    mutating func fail(_ error: StorageError) {
+        self.error = error
+        end()
+    }
+
+    mutating func end() {
+        hasEnded = true
+        for continuation in waiting { continuation.resume(returning: error) }
+        waiting = []
+    }
+}

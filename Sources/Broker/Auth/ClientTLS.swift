@@ -1,0 +1,33 @@
+/// What the TLS handshake has told about a client.
+package struct ClientTLS: Hashable, Sendable {
+    /// A client's certificate that a trusted authority has signed.
+    package struct Certificate: Hashable, Sendable {
+        /// The distinguished name of its owner, such as "CN=orders,O=Example" (RFC 4514).
+        package var subject: String
+        /// The distinguished name of the authority that signed it.
+        package var issuer: String
+        /// "BEGIN - END", each as in ISO 8601.
+        package var validity: String
+
+        /// A certificate that was verified.
+        package init(subject: String, issuer: String, validity: String) {
+            self.subject = subject
+            self.issuer = issuer
+            self.validity = validity
+        }
+    }
+
+    /// The version of TLS in RabbitMQ's words: "tlsv1.2" or "tlsv1.3".
+    package var version: String
+    /// Nil if the client has shown none.
+    package var certificate: Certificate?
+    /// The user that the certificate names; nil if the client cannot log in by a certificate.
+    package var user: String?
+
+    /// A client whose handshake is complete.
+    package init(version: String, certificate: Certificate? = nil, user: String? = nil) {
+        self.version = version
+        self.certificate = certificate
+        self.user = user
+    }
+}

@@ -1,0 +1,59 @@
+internal import WarrenPOSIX
+
+/// The file descriptors of this process. A broker ends when its journal cannot open the next file, so connections leave
+/// some descriptors free.
+package enum OpenFiles {
+    /// As many as RabbitMQ asks for in production ("Networking and RabbitMQ": 65,536 for some 50,000 connections).
+    private static let wanted: rlim_t = 65_536
+
+    /// Raises the process's limit to what a busy broker needs, as far as the system allows. A higher limit stays.
+    package static func raiseLimit() {
+        guard var limit = limits else { return }
+        #if canImport(Darwin)
+            let most = min(limit.rlim_max, rlim_t(OPEN_MAX))
+        #else
+            let most = limit.rlim_max
+        #endif
+        guard limit.rlim_cur < min(wanted, most) else { return }
+        limit.rlim_cur = min(wanted, most)
+        // If the system refuses, the old limit stays, and `hasRoom` uses it.
+        _ = setrlimit(kind, &limit)
+    }
+
+    /// Whether a new connection with this descriptor may stay. The system assigns the lowest free number (POSIX, "File
+    /// Descriptor Allocation"), so a high number means that few descriptors are left.
+    package static func hasRoom(for descriptor: Int32) -> Bool {
+        guard let limit = limits else { return true }
+        return rlim_t(descriptor) < limit.rlim_cur - reserve(of: limit.rlim_cur)
+    }
+
+    /// Most descriptors of the process, and how many of them connections may take; nil if the system does not say.
+    package static var maxCounts: (files: Int, sockets: Int)? {
+        limits.map { (Int(clamping: $0.rlim_cur), Int(clamping: $0.rlim_cur - reserve(of: $0.rlim_cur))) }
+    }
+
+    /// How many descriptors are open; nil if the system does not list them. O(n).
+    package static var count: Int? {
+        guard let folder = opendir("/dev/fd") else { return nil }
+        defer { closedir(folder) }
+        var entries = 0
+        while readdir(folder) != nil { entries += 1 }
+        // Without ".", ".." and the descriptor of this listing.
+        return entries - 3
+    }
+
+    /// How many descriptors connections leave free: some for each node of a cluster in this process, never more than
+    /// half.
+    static func reserve(of limit: rlim_t) -> rlim_t { min(max(128, limit / 16), limit / 2) }
+
+    private static var limits: rlimit? {
+        var limit = rlimit()
+        return getrlimit(kind, &limit) == 0 ? limit : nil
+    }
+
+    #if canImport(Glibc)
+        private static let kind = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
+    #else
+        private static let kind = RLIMIT_NOFILE
+    #endif
+}

@@ -1,0 +1,65 @@
+internal import CWarrenDigest
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
+
+/// A password as RabbitMQ stores it: four bytes of salt, then the digest of the salt and the password's UTF-8
+/// (RabbitMQ, "Credentials and Passwords").
+package struct PasswordHash: Hashable, Sendable {
+    /// The hash function, by its name in RabbitMQ's API.
+    package enum Algorithm: String, Sendable, CaseIterable {
+        /// The default.
+        case sha256 = "rabbit_password_hashing_sha256"
+        /// For definitions from a RabbitMQ that was configured so.
+        case sha512 = "rabbit_password_hashing_sha512"
+        /// For users that RabbitMQ made before 3.6.
+        case md5 = "rabbit_password_hashing_md5"
+
+        fileprivate func digest(of bytes: [UInt8]) -> [UInt8] {
+            var digest = [UInt8](repeating: 0, count: 64)
+            switch self {
+            case .sha256: warren_sha256(bytes, bytes.count, &digest)
+            case .sha512: warren_sha512(bytes, bytes.count, &digest)
+            case .md5: warren_md5(bytes, bytes.count, &digest)
+            }
+            return Array(digest.prefix(self == .md5 ? 16 : self == .sha256 ? 32 : 64))
+        }
+    }
+
+    private static let saltBytes = 4
+
+    /// The function that made it.
+    package let algorithm: Algorithm
+    private let bytes: [UInt8]
+
+    /// Hashes a password, by default with a random salt.
+    package init(password: String, algorithm: Algorithm = .sha256, salt: UInt32 = .random(in: .min ... .max)) {
+        let salt = withUnsafeBytes(of: salt.bigEndian) { Array($0) }
+        self.algorithm = algorithm
+        bytes = salt + algorithm.digest(of: salt + password.utf8)
+    }
+
+    /// Reads a hash in base64; nil if it is no base64, or if the algorithm is unknown. An empty hash matches no
+    /// password.
+    package init?(base64 text: String, algorithm: String) {
+        guard let algorithm = Algorithm(rawValue: algorithm), let data = Data(base64Encoded: text) else { return nil }
+        self.algorithm = algorithm
+        bytes = Array(data)
+    }
+
+    /// The hash as definitions hold it.
+    package var base64: String { Data(bytes).base64EncodedString() }
+
+    /// Whether a password is the one that was hashed; never for nil, which stands for an unknown user. The password is
+    /// hashed and every byte is compared in any case, so that the time taken does not reveal names or passwords.
+    package static func accepts(_ hash: PasswordHash?, password: some Sequence<UInt8>) -> Bool {
+        let stored = hash?.bytes ?? []
+        let digest = (hash?.algorithm ?? .sha256).digest(of: Array(stored.prefix(saltBytes)) + password)
+        let isWhole = stored.count == saltBytes + digest.count
+        let expected = isWhole ? stored.dropFirst(saltBytes) : digest[...]
+        return zip(digest, expected).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0 && isWhole
+    }
+}

@@ -1,0 +1,29 @@
+/// The users that a broker is started with. Each is an administrator who may do everything in every virtual host.
+///
+/// They are not stored, and the management API cannot change or delete them. The exception is guest with the password
+/// guest: a new broker stores that user, and it can be changed and deleted like any other.
+package struct Users: Sendable {
+    /// The default user, whose password is publicly known.
+    package static let guest = "guest"
+
+    /// Whether a new broker has guest with the password guest.
+    package private(set) var hasGuest = false
+    /// The other users, in the order in which they were added.
+    package private(set) var fixed: [(name: String, hash: PasswordHash)] = []
+
+    /// Users with these passwords by name; by default only guest.
+    package init(_ passwords: [String: String] = [guest: guest]) {
+        for (name, password) in passwords.sorted(by: { $0.key < $1.key }) { add(name, password: password) }
+    }
+
+    /// Adds a user, or changes its password.
+    package mutating func add(_ name: String, password: String) {
+        fixed.removeAll { $0.name.utf8.elementsEqual(name.utf8) }
+        if name == Self.guest { hasGuest = password == Self.guest }
+        if name != Self.guest || !hasGuest { fixed.append((name, PasswordHash(password: password))) }
+    }
+
+    /// Whether a user may log in from there: guest only from this machine (RabbitMQ, "Access Control":
+    /// `loopback_users`).
+    package static func mayLogIn(_ name: String, isFromThisMachine: Bool) -> Bool { isFromThisMachine || name != guest }
+}

@@ -1,0 +1,59 @@
+import WarrenLocalCluster
+
+extension EmbeddedBroker {
+    /// How a broker is started. By default it is one node that keeps nothing on disk, with an AMQP port on the loopback address.
+    ///
+    /// Each port is that of the first node, and the other nodes take the next numbers. 0 means any free port, and nil none.
+    public struct Options: Sendable {
+        /// From 1 to 7. A cluster serves while more than half of its nodes are up.
+        public var nodes: Int
+        /// The address to listen on.
+        public var host = "127.0.0.1"
+        /// For AMQP without TLS. A cluster needs this port or ``tls``.
+        public var amqpPort: Int? = 0
+        /// For RabbitMQ's management HTTP API, which also sets policies, users and permissions.
+        public var managementPort: Int?
+        /// For AMQP with TLS.
+        public var tls: TLS?
+        /// Where durable data is kept; created if it is missing. A confirm then means that the message is synced to disk.
+        /// Without one, nothing survives ``EmbeddedBroker/stop()``, but the nodes of a cluster survive their crashes.
+        public var dataDirectory: String?
+        /// The passwords of the administrators, by name. `guest` may only connect from this machine.
+        public var users = ["guest": "guest"]
+        /// Bytes of messages in the memory of one node, above which publishers are blocked.
+        public var memoryLimit = 1 << 30
+        /// Whether a cluster accepts faults, from ``EmbeddedBroker/inject(_:)`` and on its management port.
+        public var allowsFaults: Bool
+        /// Called on any thread with a message when a node of a cluster fails by itself, as when its disk does.
+        public var onNodeFailure: @Sendable (String) -> Void = { _ in }
+
+        /// The other options can be set afterwards.
+        public init(nodes: Int = 1, allowsFaults: Bool = false) {
+            (self.nodes, self.allowsFaults) = (nodes, allowsFaults)
+        }
+
+        var problem: String? {
+            guard (1...ClusterOptions.maxNodes).contains(nodes) else {
+                return "nodes must be from 1 to \(ClusterOptions.maxNodes), not \(nodes)"
+            }
+            let ports = [amqpPort, managementPort, tls?.port].compactMap { $0 }
+            if let port = ports.first(where: { !(0...65_536 - nodes).contains($0) }) {
+                return "a port must be from 0 to \(65_536 - nodes), not \(port)"
+            }
+            if nodes > 1, amqpPort == nil, tls == nil { return "a cluster needs amqpPort or tls" }
+            if nodes == 1, allowsFaults { return "faults need a cluster: set nodes to 3" }
+            return memoryLimit > 0 ? nil : "memoryLimit must be above 0"
+        }
+    }
+
+    /// A port for AMQP with TLS.
+    public struct TLS: Sendable {
+        let certificateFile, keyFile: String
+        let port: Int
+
+        /// Both files are in PEM format. The certificate's file may have its chain after it.
+        public init(certificateFile: String, keyFile: String, port: Int = 0) {
+            (self.certificateFile, self.keyFile, self.port) = (certificateFile, keyFile, port)
+        }
+    }
+}

@@ -1,0 +1,89 @@
+internal import WarrenBasics
+
+/// One message on a link between two nodes. Numbers are little-endian.
+///
+///     0   size             4 octets   of the rest
+///     4   kind             1 octet
+///     5   group            8 octets
+///     13  payload
+struct ClusterFrame {
+    /// What a frame carries.
+    enum Kind: UInt8 {
+        /// A heartbeat for `PeerMonitor`.
+        ///
+        ///     0   sender           4 octets
+        ///     4   receiver         4 octets
+        ///     8   incarnation      8 octets   of the sender
+        ///     16  heard            8 octets   the receiver's incarnation that the sender hears
+        ///     24  nodes            4 octets each   those that are up for the sender
+        case heartbeat = 1
+        /// A message of a Raft group, in the encoding of `RaftMessage`.
+        case raft = 2
+        /// A command for the leader of a group; see `MetadataProposal`.
+        case proposal = 3
+        /// The sender no longer has the member of a group that the receiver wrote to; see `MemberLoss`.
+        case memberLost = 8
+        /// The sender serves clients, and has applied the metadata up to the index that the group field holds.
+        case metadataApplied = 9
+        /// The group field holds how many connections or channels a vhost or a user has on the sender. The payload is the
+        /// `ClientCounts.Kind` 1 and the name.
+        case clientCount = 10
+        /// Commands for the leader of a quorum queue; see `QuorumBatch`.
+        case quorumCommands = 16
+        /// Confirms, answers and deliveries from the leader of a quorum queue; see `QuorumReply`.
+        case quorumReply = 17
+        /// Asks the leader of a quorum queue to send a consumer's deliveries again; see `QuorumResume`.
+        case quorumResume = 18
+        /// Opens a relay: a client uses queues of the receiver; see `RelayClient`. The group field of all relay frames
+        /// holds the relay's number.
+        case relayOpen = 4
+        /// The metadata index that the bytes refer to (8), then AMQP.
+        case relayBytes = 5
+        /// How many more bytes the receiver may send (8); 0 says that the relay's client is gone, and that all it has
+        /// sent came before.
+        case relayWindow = 6
+        /// The relay is closed.
+        case relayClosed = 7
+        /// The leader of a mirrored queue starts a session with a mirror; see `MirrorBegin`. The group field of all
+        /// mirror frames holds the queue's id, and their payload begins with a `MirrorHeader`.
+        case mirrorBegin = 24
+        /// Operations on the queue that the mirror must repeat; see `MirrorOperation`.
+        case mirrorOperations = 25
+        /// The messages of the leader that the mirror does not have; see `MirrorRanges`.
+        case mirrorMissing = 26
+        /// The mirror has stored all operations up to this number (8).
+        case mirrorAcknowledged = 27
+        /// The mirror refuses the sender, because it knows a later epoch. The header holds that epoch.
+        case mirrorRefused = 28
+    }
+
+    /// Why bytes cannot be read as frames.
+    enum Failure: Error, Hashable {
+        case truncated, unknownKind, tooLarge, malformed
+    }
+
+    /// Size, kind and group.
+    static let headerBytes = 13
+    /// Largest payload: a Raft append may hold one entry beyond its limit.
+    static let maxPayloadBytes = 256 << 20
+
+    let kind: Kind
+    let group: UInt64
+    let payload: UnsafeRawBufferPointer
+
+    /// Removes the first frame from the bytes; nil when none are left. Safe for any input: never reads past the end.
+    static func next(_ bytes: inout UnsafeRawBufferPointer) throws(Failure) -> ClusterFrame? {
+        guard !bytes.isEmpty else { return nil }
+        var reader = ByteReader(bytes)
+        guard let size = reader.uint32(), let kind = reader.uint8(), let group = reader.uint64() else {
+            throw .truncated
+        }
+        let payloadBytes = Int(size) - (headerBytes - 4)
+        guard payloadBytes >= 0 else { throw .malformed }
+        guard size <= maxPayloadBytes else { throw .tooLarge }
+        guard let payload = reader.bytes(payloadBytes) else { throw .truncated }
+        guard let kind = Kind(rawValue: kind) else { throw .unknownKind }
+        bytes = reader.rest
+        return ClusterFrame(kind: kind, group: group, payload: payload)
+    }
+}

@@ -1,0 +1,61 @@
+internal import WarrenBasics
+internal import WarrenRaft
+
+/// This node's end of the link to one other node. Frames gather in one reused buffer, and `flush` sends them together.
+struct ClusterLink {
+    /// The node at the other end.
+    let peer: UInt32
+    private var outbound: [UInt8] = []
+
+    init(to peer: UInt32) { self.peer = peer }
+
+    /// Writes one frame whose payload `body` appends.
+    mutating func write(_ kind: ClusterFrame.Kind, group: UInt64, _ body: (inout [UInt8]) -> Void) {
+        let start = outbound.count
+        outbound.appendNumber(UInt32(0))
+        outbound.append(kind.rawValue)
+        outbound.appendNumber(group)
+        body(&outbound)
+        outbound.overwrite(UInt32(clamping: outbound.count - start - 4), at: start)
+    }
+
+    /// Writes a heartbeat, and which nodes are up as far as this node knows.
+    mutating func write(_ heartbeat: Heartbeat, upNodes: [UInt32] = []) {
+        write(.heartbeat, group: 0) { bytes in
+            bytes.appendNumber(heartbeat.from)
+            bytes.appendNumber(heartbeat.to)
+            bytes.appendNumber(heartbeat.incarnation)
+            bytes.appendNumber(heartbeat.heard)
+            for node in upNodes { bytes.appendNumber(node) }
+        }
+    }
+
+    /// Sends the gathered frames.
+    mutating func flush(_ transport: any ClusterTransport) {
+        guard !outbound.isEmpty else { return }
+        outbound.withUnsafeBytes { transport.send($0, to: peer) }
+        outbound.removeAll(keepingCapacity: true)
+    }
+
+    /// Drops the gathered frames: the link is gone.
+    mutating func reset() { outbound.removeAll(keepingCapacity: true) }
+}
+
+extension Heartbeat {
+    private static let byteCount = 24
+
+    /// The nodes that are up for the sender of a heartbeat frame.
+    static func upNodes(_ payload: UnsafeRawBufferPointer) -> [UInt32] {
+        var reader = ByteReader(payload, at: byteCount)
+        return Array(AnyIterator { reader.uint32() })
+    }
+
+    /// Reads the payload of a heartbeat frame; nil if the payload is malformed.
+    init?(_ payload: UnsafeRawBufferPointer) {
+        var reader = ByteReader(payload)
+        guard let from = reader.uint32(), let to = reader.uint32(), let incarnation = reader.uint64(),
+            let heard = reader.uint64(), reader.remaining.isMultiple(of: 4)
+        else { return nil }
+        self.init(from: from, to: to, incarnation: incarnation, heard: heard)
+    }
+}

@@ -1,0 +1,331 @@
+internal import WarrenRaft
+
+/// The cluster side of a node: the links to the other nodes, which of them are up, and the replicated metadata. Like
+/// the node it is a synchronous state machine: it takes in bytes and the time, and `advance` does the resulting work
+/// once a tick.
+final class ClusterMember {
+    let configuration: ClusterConfiguration
+    /// Unowned: the node outlives everything it owns.
+    private unowned(unsafe) let node: Node
+    private var monitor: PeerMonitor
+    private var heard = PeerOutput()
+    private var links: [ClusterLink]
+    let metadata: MetadataGroup
+    /// Clients here that use queues on other nodes, and clients of other nodes that use queues here.
+    private(set) lazy var relays = Relays(node: node, member: self)
+    /// Mirrored queues.
+    private(set) lazy var mirrors = Mirrors(node: node, member: self)
+    /// Whether clients may use the node. It is true once the metadata has caught up with everything that was committed
+    /// before this node started or came back to a majority.
+    fileprivate(set) var isServing = false
+    /// Whether the node has served clients since it started. Until then its metadata may be of any age.
+    private(set) var hasServed = false
+    /// Whether more than half of the nodes are up, as far as this node knows.
+    private(set) var hasMajority: Bool
+    /// Messages from the journal, by queue id, until the metadata has caught up and names their queues.
+    var recovered: [UInt64: RecoveredMessages] = [:]
+    /// Messages from the journal that were discarded, because no queue on this node holds them any more.
+    fileprivate(set) var discarded = 0
+
+    init(_ configuration: ClusterConfiguration, node: Node) {
+        self.configuration = configuration
+        self.node = node
+        monitor = PeerMonitor(
+            node: configuration.node, incarnation: configuration.incarnation, peers: configuration.peers,
+            now: node.now.nanoseconds)
+        links = configuration.peers.map { ClusterLink(to: $0) }
+        hasMajority = configuration.peers.isEmpty
+        configuration.recorder?.begin()
+        metadata = MetadataGroup(configuration, node: node)
+        for peer in configuration.peers { noteDown(peer) }
+    }
+
+    /// This start of the node, as the home of queues.
+    var home: QueueHome { QueueHome(node: configuration.node, incarnation: configuration.incarnation) }
+    /// The other nodes that are up.
+    private(set) var upHomes: [QueueHome] = []
+    /// For each other node, which nodes were up for it when it last sent a heartbeat.
+    private var upForPeers: [UInt32: [UInt32]] = [:]
+    /// The metadata index that the other nodes have been told of last.
+    private var toldIndex: UInt64 = 0
+    /// For each node that is down: when to check next whether its transient queues must go.
+    fileprivate var endsDue: [(peer: UInt32, at: UInt64)] = []
+
+    /// How many times this node has sent its heartbeats. Counts time only while the node's own loop runs.
+    private(set) var heartbeats: UInt64 = 0
+
+    /// When a tick is due even if nothing happens.
+    var nextDeadline: Instant? {
+        guard node.store.failure == nil else { return nil }
+        let ends = endsDue.map(\.at).min()
+        let deadlines = [monitor.nextDeadline, metadata.nextDeadline, ends, mirrors.nextDeadline, relays.attachAt]
+        return deadlines.compactMap { $0 }.min().map { Instant(nanoseconds: $0) }
+    }
+
+    // MARK: Links
+
+    /// Takes the bytes of one `send` of a peer. Malformed bytes, or bytes in the name of another node, reset the link.
+    func receive(_ bytes: UnsafeRawBufferPointer, from peer: UInt32) {
+        guard node.store.failure == nil, links.contains(where: { $0.peer == peer }) else { return }
+        var rest = bytes
+        do throws(ClusterFrame.Failure) {
+            while let frame = try ClusterFrame.next(&rest) { try receive(frame, from: peer) }
+        } catch {
+            linkReset(peer)
+        }
+    }
+
+    private func receive(_ frame: ClusterFrame, from peer: UInt32) throws(ClusterFrame.Failure) {
+        if frame.kind != .heartbeat { node.alarms.noteWork() }
+        switch frame.kind {
+        case .heartbeat:
+            guard let heartbeat = Heartbeat(frame.payload), heartbeat.from == peer else { throw .malformed }
+            upForPeers[peer] = Heartbeat.upNodes(frame.payload)
+            monitor.received(heartbeat, into: &heard)
+            tellOfPeers()
+        case .raft:
+            guard let message = try? RaftMessage(decoding: Array(frame.payload)[...]), message.from.node == peer,
+                message.group == frame.group
+            else { throw .malformed }
+            monitor.heard(from: peer)
+            node.replica(for: message)?.step(message)
+        case .memberLost:
+            guard let loss = MemberLoss(frame.payload) else { throw .malformed }
+            monitor.heard(from: peer)
+            node.replicas[frame.group]?.replace(
+                MemberID(node: peer, incarnation: loss.member), by: loss.wanted)
+        case .quorumCommands:
+            guard let header = QuorumBatchHeader(frame.payload), header.node == peer else { throw .malformed }
+            monitor.heard(from: peer)
+            guard let asked = node.quorum.member(QuorumMember.queue(of: frame.group)) else {
+                return sayNobody(to: peer, header.incarnation, leads: frame.group)
+            }
+            asked.receive(Array(frame.payload), from: peer, incarnation: header.incarnation)
+        case .quorumReply:
+            monitor.heard(from: peer)
+            guard node.quorum.queue(QuorumMember.queue(of: frame.group))?.receive(frame.payload, from: peer) != false
+            else { throw .malformed }
+        case .quorumResume:
+            guard let resume = QuorumResume(frame.payload), resume.node == peer else { throw .malformed }
+            monitor.heard(from: peer)
+            guard let asked = node.quorum.member(QuorumMember.queue(of: frame.group)) else {
+                return sayNobody(to: peer, resume.incarnation, leads: frame.group)
+            }
+            asked.resume(resume)
+        case .proposal:
+            guard let proposal = MetadataProposal(frame.payload), proposal.node == peer else { throw .malformed }
+            monitor.heard(from: peer)
+            if frame.group == RaftRecord.metadata { metadata.receiveForwarded(Array(frame.payload)) }
+        case .metadataApplied:
+            monitor.heard(from: peer)
+            metadata.peerApplied(peer, upTo: frame.group)
+        case .clientCount:
+            monitor.heard(from: peer)
+            try node.clientCounts.receive(frame, from: peer)
+        case .relayOpen, .relayBytes, .relayWindow, .relayClosed:
+            monitor.heard(from: peer)
+            try relays.receive(frame, from: peer)
+        case .mirrorBegin, .mirrorOperations, .mirrorMissing, .mirrorAcknowledged, .mirrorRefused:
+            monitor.heard(from: peer)
+            try mirrors.receive(frame, from: peer)
+        }
+    }
+
+    /// Tells the peer that this node has no member of the quorum queue and knows no leader. The peer then asks another
+    /// node.
+    private func sayNobody(to peer: UInt32, _ incarnation: UInt64, leads group: UInt64) {
+        var reply = QuorumReply(to: peer, incarnation: incarnation)
+        reply.redirect(to: nil)
+        send(reply.bytes, .quorumReply, group: group, to: peer)
+    }
+
+    func linkOpened(_ peer: UInt32) { monitor.linkOpened(peer, into: &heard) }
+
+    /// The peer was shut down properly, and its links were closed.
+    func stopped(_ peer: UInt32) {
+        if let home = upHomes.first(where: { $0.node == peer }) { mirrors.stopping(home) }
+        linkReset(peer)
+    }
+
+    func linkReset(_ peer: UInt32) {
+        if let place = links.firstIndex(where: { $0.peer == peer }) { links[place].reset() }
+        monitor.linkReset(peer, into: &heard)
+        tellOfPeers()
+    }
+
+    /// Reports which nodes came up or went down, before any later message is handled.
+    private func tellOfPeers() {
+        let events = heard.events
+        heard.events.removeAll(keepingCapacity: true)
+        for event in events {
+            switch event {
+            case .down(let peer):
+                node.replicas.peerDown(peer)
+                node.quorum.peerDown(peer)
+                node.clientCounts.peerDown(peer)
+            case .up(let peer, let incarnation):
+                node.replicas.peerUp(peer, incarnation: incarnation)
+                metadata.peerUp(peer)
+                node.quorum.peerUp(peer)
+                node.clientCounts.peerUp()
+                node.rollForward.noteAll()
+                endsDue.removeAll { $0.peer == peer }
+                upHomes.removeAll { $0.node == peer }
+                upHomes.append(QueueHome(node: peer, incarnation: incarnation))
+                toldIndex = 0
+                node.report(.node(name: node.nodeName(peer), isUp: true))
+                mirrors.peerUp(peer)
+            }
+            guard case .down(let peer) = event else { continue }
+            upHomes.removeAll { $0.node == peer }
+            node.report(.node(name: node.nodeName(peer), isUp: false))
+            noteDown(peer)
+            // Greets the peer at once, so that it learns that this node took it for down.
+            monitor.linkOpened(peer, into: &heard)
+            mirrors.peerDown(peer)
+            relays.peerDown(peer)
+            metadata.peerDown(peer)
+        }
+        if !events.isEmpty { checkMajority() }
+    }
+
+    /// Whether a node is up and hears this one; false for nil.
+    func isUp(_ peer: UInt32) -> Bool { peer == configuration.node || monitor.isUp(peer) }
+
+    func write(
+        _ kind: ClusterFrame.Kind, _ number: UInt64, to peer: UInt32, _ payload: (inout [UInt8]) -> Void
+    ) {
+        guard let place = links.firstIndex(where: { $0.peer == peer }) else { return }
+        links[place].write(kind, group: number, payload)
+    }
+
+    /// Sends the frames of relays and mirrors at the end of a tick.
+    func sendRelayed() {
+        guard node.store.failure == nil else { return }
+        mirrors.send()
+        relays.send()
+        for place in links.indices { links[place].flush(configuration.transport) }
+    }
+
+    /// Sends what is left when the node stops.
+    func sendLast() {
+        sendRelayed()
+        // The mirrors have been sent the last dead letters, so they can drop the messages that were dead-lettered.
+        mirrors.nodeStops()
+        sendRelayed()
+    }
+
+    /// The nodes that this one hears and that hear it.
+    var peersUp: [UInt32] { monitor.upNodes }
+
+    func send(_ message: RaftMessage) {
+        guard let place = links.firstIndex(where: { $0.peer == message.to.node }) else { return }
+        links[place].write(.raft, group: message.group) { message.encode(into: &$0) }
+    }
+
+    /// Sends a frame to another node; does nothing if there is no such node.
+    func send(_ payload: [UInt8], _ kind: ClusterFrame.Kind, group: UInt64, to peer: UInt32) {
+        guard let place = links.firstIndex(where: { $0.peer == peer }) else { return }
+        links[place].write(kind, group: group) { $0 += payload }
+    }
+
+    func forward(_ proposal: [UInt8], to peer: UInt32) {
+        guard let place = links.firstIndex(where: { $0.peer == peer }) else { return }
+        links[place].write(.proposal, group: RaftRecord.metadata) { $0 += proposal }
+    }
+
+    // MARK: Ticks
+
+    /// Does the work that is due, and sends the gathered frames. A node whose disk has failed sends nothing.
+    func advance() {
+        guard node.store.failure == nil else { return }
+        if let due = monitor.nextDeadline, due <= node.now.nanoseconds {
+            monitor.tick(now: node.now.nanoseconds, into: &heard)
+            heartbeats += 1
+        }
+        tellOfPeers()
+        noteEnds()
+        metadata.advance()
+        node.replicas.advance(now: node.now.nanoseconds)
+        mirrors.advance()
+        relays.metadataAdvanced()
+        relays.attachConsumers()
+        for heartbeat in heard.heartbeats {
+            guard let place = links.firstIndex(where: { $0.peer == heartbeat.to }) else { continue }
+            links[place].write(heartbeat, upNodes: peersUp)
+        }
+        heard.removeAll()
+        tellClientCounts(of: node)
+        tellApplied()
+        for place in links.indices { links[place].flush(configuration.transport) }
+    }
+
+    /// Tells the other nodes how much of the metadata clients of this node see: others' clients get their answers only
+    /// then.
+    private func tellApplied() {
+        guard isServing, toldIndex != node.topology.index, !node.policyRollout.isRunning else { return }
+        toldIndex = node.topology.index
+        for home in upHomes { write(.metadataApplied, toldIndex, to: home.node) { _ in } }
+    }
+
+    // MARK: Minority
+
+    /// Stops serving when the node reaches half of the cluster or less, itself included: the other half may go on
+    /// without it (RabbitMQ, "Clustering and Network Partitions": `pause_minority`). It notices closed links at once,
+    /// and silent nodes after missed heartbeats. It serves again once it has caught up with the majority.
+    private func checkMajority() {
+        let reaches = 2 * (monitor.upNodes.count + 1) > configuration.names.count
+        guard reaches != hasMajority else { return }
+        hasMajority = reaches
+        if reaches { return metadata.catchUp() }
+        guard isServing else { return }
+        isServing = false
+        node.report(.serves(false))
+        node.dismissClients()
+    }
+
+    // MARK: Nodes that are down
+
+    private func noteDown(_ peer: UInt32) {
+        endsDue.removeAll { $0.peer == peer }
+        endsDue.append((peer, node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000))
+    }
+
+    /// If a node has been down for a while and had transient queues, the leader proposes their end. A node that another
+    /// one still reaches is not down: only the link to it is, and its clients go on.
+    private func noteEnds() {
+        for place in endsDue.indices where endsDue[place].at <= node.now.nanoseconds {
+            endsDue[place].at = node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000
+            guard isServing, metadata.group.role == .leader,
+                !upHomes.contains(where: { upForPeers[$0.node]?.contains(endsDue[place].peer) == true }),
+                let home = node.lastTransientHome(on: endsDue[place].peer)
+            else { continue }
+            metadata.proposeEnd(of: home)
+        }
+    }
+
+    // MARK: Catching up
+
+    /// The metadata has caught up: puts the messages from the journal into the queues that are led or mirrored here,
+    /// and discards the rest.
+    func caughtUp() {
+        if !isServing { node.policyRollout.finish(in: node) }
+        node.joinQuorumQueues()
+        metadata.hasLostData = false
+        if metadata.replica.areOthersLost { metadata.replica.othersAreTold() }
+        guard !isServing, hasMajority else { return }
+        isServing = true
+        hasServed = true
+        node.report(.serves(true))
+        node.restartLifetimes()
+        for (id, messages) in recovered.sorted(by: { $0.key < $1.key }) {
+            let queue = node.queue(id: id)
+            let isHere = queue?.isLocal == true || queue?.mirroring?.isMirror(configuration.node) == true
+            discarded += node.store.restore(messages, to: isHere ? queue : nil).discarded
+        }
+        recovered.removeAll()
+        mirrors.caughtUp()
+        node.rollForward.noteAll()
+        node.store.space.reclaimAfterStart()
+    }
+}

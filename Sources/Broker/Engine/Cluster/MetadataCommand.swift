@@ -1,0 +1,172 @@
+internal import WarrenAMQP
+internal import WarrenBasics
+internal import WarrenRaft
+
+/// A command in the log of the metadata, which every node applies.
+enum MetadataCommand {
+    /// A change of the topology.
+    case change(TopologyChange)
+    /// The proposing node has started: its transient queues are removed. Once it has applied this entry itself, it has
+    /// caught up with everything that was committed before it started. The leader fills in which nodes are up: one of
+    /// them may become the leader of a mirrored queue that the started node led, so that no messages are lost.
+    case nodeStarted(up: [QueueHome], hasLostData: Bool)
+    /// This incarnation of a node and all earlier ones are gone: their transient queues are removed, and the names are
+    /// free.
+    case nodeDown(QueueHome)
+    /// Changes of the leaders and mirrors of mirrored queues.
+    case mirrors([MirrorChange])
+}
+
+/// The encoding of a command. Sizes are in octets; numbers are big-endian, as in AMQP.
+///
+///     change             kind 1 | the change as in `TopologyRecord` | the fields that only a cluster needs:
+///       declareQueue     durable 1 | has an owner 1, owner 8 | has a home 1, home 12
+///                        | members 1, each 4 | mirrors 1, each 12
+///       deleteExchange   only if unused 1
+///     nodeStarted        kind 1 | nodes that are up 1, each 12
+///     nodeDown           kind 1 | home 12
+///     mirrors            kind 1 | changes 4, each a `MirrorChange`
+extension MetadataCommand {
+    private enum Kind: UInt8 {
+        case change = 1, nodeStarted, nodeDown, nodeStartedAnew, mirrors = 16
+    }
+
+    /// - Parameter index: The index of the change in the log, for a snapshot; 0 for a log entry, which has its own.
+    func encoded(index: UInt64 = 0) -> [UInt8] {
+        var writer = WireWriter()
+        switch self {
+        case .nodeStarted(let up, let hasLostData):
+            writer.write((hasLostData ? Kind.nodeStartedAnew : .nodeStarted).rawValue)
+            QueueHome.encode(up, into: &writer)
+        case .nodeDown(let home):
+            writer.write(Kind.nodeDown.rawValue)
+            writer.write(home.node)
+            writer.write(home.incarnation)
+        case .mirrors(let changes):
+            writer.write(Kind.mirrors.rawValue)
+            writer.write(UInt32(changes.count))
+            for change in changes { change.encode(into: &writer) }
+        case .change(let change):
+            writer.write(Kind.change.rawValue)
+            Self.encode(change, index: index, into: &writer)
+        }
+        return Array(writer.bytes)
+    }
+
+    private static func encode(_ change: TopologyChange, index: UInt64, into writer: inout WireWriter) {
+        TopologyRecord.encode(change, index: index).withUnsafeBytes { writer.write($0) }
+        switch change {
+        case .deleteExchange(_, _, let ifUnused): writer.write(ifUnused ? 1 as UInt8 : 0)
+        case .declareQueue(_, _, let settings):
+            writer.write(settings.isDurable ? 1 as UInt8 : 0)
+            writer.write(settings.exclusiveOwner == nil ? 0 as UInt8 : 1)
+            if let owner = settings.exclusiveOwner { writer.write(owner.rawValue) }
+            writer.write(settings.home == nil ? 0 as UInt8 : 1)
+            if let home = settings.home {
+                writer.write(home.node)
+                writer.write(home.incarnation)
+            }
+            writer.write(UInt8(clamping: settings.members.count))
+            for member in settings.members { writer.write(member) }
+            QueueHome.encode(settings.mirrors, into: &writer)
+        default: break
+        }
+    }
+
+    /// Reads from the bytes of a `nodeStarted` whether the node has lost data; nil for any other command.
+    static func hasLostData(_ bytes: some Sequence<UInt8>) -> Bool? {
+        switch bytes.first(where: { _ in true }).flatMap(Kind.init(rawValue:)) {
+        case .nodeStarted: false
+        case .nodeStartedAnew: true
+        default: nil
+        }
+    }
+
+    /// Reads a command and its index. Throws if the bytes are malformed.
+    static func decode(
+        _ bytes: UnsafeRawBufferPointer
+    ) throws(WireError) -> (index: UInt64, command: MetadataCommand) {
+        var reader = WireReader(bytes)
+        guard let kind = Kind(rawValue: try reader.readUInt8()) else { throw .malformed }
+        guard kind == .change else {
+            let command: MetadataCommand
+            switch kind {
+            case .mirrors:
+                var changes: [MirrorChange] = []
+                for _ in 0..<(try reader.readUInt32()) { changes.append(try MirrorChange(from: &reader)) }
+                command = .mirrors(changes)
+            case .nodeDown: command = .nodeDown(try QueueHome(from: &reader))
+            // Earlier versions did not write which nodes were up.
+            default:
+                command = .nodeStarted(
+                    up: reader.remaining == 0 ? [] : try QueueHome.list(from: &reader),
+                    hasLostData: kind == .nodeStartedAnew)
+            }
+            guard reader.remaining == 0 else { throw .malformed }
+            return (0, command)
+        }
+        var (index, change) = try TopologyRecord.decode(from: &reader)
+        switch change {
+        case .deleteExchange(let host, let name, _):
+            change = .deleteExchange(virtualHost: host, name: name, ifUnused: try reader.readUInt8() != 0)
+        case .declareQueue(let host, let name, var settings):
+            settings.isDurable = try reader.readUInt8() != 0
+            if try reader.readUInt8() != 0 { settings.exclusiveOwner = ConnectionID(try reader.readUInt64()) }
+            if try reader.readUInt8() != 0 {
+                let node = try reader.readUInt32()
+                settings.home = QueueHome(node: node, incarnation: try reader.readUInt64())
+            }
+            for _ in 0..<(try reader.readUInt8()) { settings.members.append(try reader.readUInt32()) }
+            settings.mirrors = try QueueHome.list(from: &reader)
+            // No node twice, and not more than a group can have.
+            guard settings.members.count <= Membership.maxMembers, settings.members.first != 0,
+                zip(settings.members, settings.members.dropFirst()).allSatisfy({ $0 < $1 })
+            else { throw .malformed }
+            change = .declareQueue(virtualHost: host, name: name, settings: settings)
+        default: break
+        }
+        guard reader.remaining == 0 else { throw .malformed }
+        return (index, .change(change))
+    }
+}
+
+/// A command on its way into the log, with what identifies the command. Numbers are little-endian.
+///
+///     0   node             4 octets   that proposed the command
+///     4   incarnation      8 octets
+///     12  number           8 octets   of the proposal
+///     20  floor            8 octets   the lowest number that this incarnation still waits for
+///     28  command
+struct MetadataProposal {
+    /// The fields before the command.
+    static let headerBytes = 28
+
+    var node: UInt32
+    var incarnation: UInt64
+    var number: UInt64
+    var floor: UInt64
+
+    /// Encodes the proposal with an encoded command.
+    func encoded(_ command: [UInt8]) -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(Self.headerBytes + command.count)
+        bytes.appendNumber(node)
+        bytes.appendNumber(incarnation)
+        bytes.appendNumber(number)
+        bytes.appendNumber(floor)
+        bytes += command
+        return bytes
+    }
+
+}
+
+extension MetadataProposal {
+    /// Reads the fields before the command; nil if the bytes are too short.
+    init?(_ bytes: UnsafeRawBufferPointer) {
+        var reader = ByteReader(bytes)
+        guard let node = reader.uint32(), let incarnation = reader.uint64(), let number = reader.uint64(),
+            let floor = reader.uint64(), reader.remaining > 0
+        else { return nil }
+        self.init(node: node, incarnation: incarnation, number: number, floor: floor)
+    }
+}

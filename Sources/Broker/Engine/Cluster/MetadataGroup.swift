@@ -1,0 +1,397 @@
+internal import DequeModule
+internal import WarrenAMQP
+internal import WarrenJournal
+internal import WarrenManagementModel
+internal import WarrenRaft
+
+/// The replicated metadata: one Raft group of all nodes, whose commands are `MetadataCommand`s.
+///
+/// A node sends a proposal to the leader, and again to each new leader, until it is applied here or times out.
+/// `AppliedProposals` makes sure that it is applied once. The node that proposed it answers the client when all nodes
+/// have applied it: see `tell`.
+final class MetadataGroup: ReplicatedMachine {
+    /// A proposal of this node that has not been applied here yet.
+    struct Outstanding {
+        let number: UInt64
+        let command: [UInt8]
+        let origin: Origin
+        /// What the proposal does, for the error when it times out.
+        let purpose: String
+        let proposedAt: UInt64
+        /// The unused queue that the proposal deletes. The proposal is dropped if the queue is used again.
+        let unused: UInt64?
+        /// When to send it to the leader again; nil if the present leader has not got it.
+        var retryAt: UInt64?
+    }
+
+    let configuration: ClusterConfiguration
+    /// Unowned: the node outlives everything it owns.
+    unowned(unsafe) let node: Node
+    // swift-format-ignore: NeverUseImplicitlyUnwrappedOptionals
+    /// The group's member here.
+    private(set) var replica: RaftReplica!  // set before it is used
+    /// In the order of their numbers.
+    private(set) var outstanding: [Outstanding] = []
+    /// Answers that wait for other nodes, oldest first.
+    var untold = Deque<Untold>()
+    /// The index that each other node has applied, as it has said. Nodes that serve no clients say nothing.
+    var appliedByPeers: [UInt32: UInt64] = [:]
+    private var lastNumber: UInt64 = 0
+    /// The node has lost a part of its journal and has not caught up since.
+    var hasLostData = false
+    /// The number of the latest `nodeStarted` proposal: when it is applied here, this node has caught up.
+    private var catchingUp: UInt64 = 0
+    var applied = AppliedProposals()
+    /// Since when no leader is known, if none is.
+    private var leaderlessSince: UInt64
+    /// Entries that could not be read, because another version wrote them.
+    private(set) var unreadable = 0
+
+    init(_ configuration: ClusterConfiguration, node: Node) {
+        self.configuration = configuration
+        self.node = node
+        leaderlessSince = node.now.nanoseconds
+        join(StoredState(snapshot: .beginning(Self.voters(configuration))))
+        begin()
+    }
+
+    private static func voters(_ configuration: ClusterConfiguration) -> Membership {
+        Membership(voters: (1...UInt32(configuration.names.count)).map { MemberID(node: $0) })
+    }
+
+    private func join(_ stored: StoredState, as member: MemberID? = nil, floor: UInt64? = nil) {
+        if let replica { node.replicas.remove(replica) }
+        replica = RaftReplica(
+            id: RaftRecord.metadata, member: member ?? MemberID(node: configuration.node), stored: stored,
+            floor: floor ?? node.store.topology.floor, machine: self, node: node)
+        node.replicas.add(replica)
+    }
+
+    /// The Raft state machine of the group's member here.
+    var group: RaftGroup { replica.group }
+
+    /// Restarts the member from its records in the journal; throws if they are incomplete.
+    func restart(_ stored: StoredGroup) throws(GroupUnreadable) {
+        guard !stored.isLost else { return lose(areOthersLost: stored.areOthersLost) }
+        let beginning = stored.isNewcomer ? .none : Self.voters(configuration)
+        let state = try stored.state(beginning: beginning)
+        if let (_, bytes) = stored.snapshot, (try? restore(bytes)) == nil {
+            throw GroupUnreadable("the snapshot cannot be read")
+        }
+        join(state, as: stored.member(on: configuration.node))
+        replica.areOthersLost = stored.areOthersLost
+        if let (mark, bytes) = stored.snapshot { replica.snapshots = [(mark.position.index, bytes)] }
+    }
+
+    /// The member here has lost its data and waits until the leader replaces it. `areOthersLost` says that the members
+    /// of the node's other groups may have lost data too.
+    func lose(areOthersLost: Bool) {
+        join(StoredState(snapshot: .beginning(.none)), floor: node.store.journal.segment)
+        replica.areOthersLost = areOthersLost
+        replica.lose()
+    }
+
+    /// Starts a new, empty member here, with the identity that the leader has chosen.
+    func begin(as member: MemberID) {
+        let areOthersLost = replica.areOthersLost
+        join(StoredState(snapshot: .beginning(.none)), as: member, floor: node.store.journal.segment)
+        replica.areOthersLost = areOthersLost
+        replica.journalBeginning()
+        sendAgain()
+    }
+
+    private func restore(_ snapshot: [UInt8]) throws(SnapshotUnreadable) {
+        guard let found = try? MetadataSnapshot(snapshot) else { throw SnapshotUnreadable() }
+        node.install(found)
+        applied = found.applied
+    }
+
+    /// Proposes that this node has started.
+    private func begin() {
+        propose(.nodeStarted(up: [], hasLostData: hasLostData), from: .node, purpose: "start")
+        catchingUp = lastNumber
+    }
+
+    /// The node is back in a majority, or has lost data: proposes `nodeStarted` again, to find out what has been
+    /// committed. The earlier proposal is dropped, because it does not cover what was committed meanwhile.
+    func catchUp() {
+        outstanding.removeAll { $0.number == catchingUp }
+        begin()
+    }
+
+    // MARK: Proposing
+
+    /// Proposes a change. For a new queue it also chooses the home, the mirrors or the members.
+    func propose(_ proposal: Proposal, in member: ClusterMember) {
+        var change = proposal.change
+        if case .declareQueue(let host, let name, var settings) = change {
+            settings.home = member.home(of: settings, in: node)
+            settings.mirrors = member.mirrors.beginning(settings, name, in: host)
+            if settings.isQuorum {
+                settings.members = node.quorumMembers(settings, in: configuration)
+                settings.home = member.firstLeader(of: settings, in: node)
+            }
+            change = .declareQueue(virtualHost: host, name: name, settings: settings)
+        }
+        propose(.change(change), from: proposal.origin, purpose: change.purpose, unused: proposal.unused)
+    }
+
+    /// Proposes the end of a node. This proposal times out, because the node may be back by then.
+    func proposeEnd(of home: QueueHome) {
+        propose(.nodeDown(home), from: .check, purpose: "note that node \(home.node) is down")
+    }
+
+    /// Proposes changes of the leaders and mirrors of mirrored queues. `Mirrors` proposes them again as long as they
+    /// are needed.
+    func propose(mirrors changes: [MirrorChange]) {
+        propose(.mirrors(changes), from: .check, purpose: "change mirrored queues")
+    }
+
+    /// Whether the deletion of an unused queue is proposed and not applied yet.
+    func isEndProposed(ofUnused queue: UInt64) -> Bool { outstanding.contains { $0.unused == queue } }
+
+    private func propose(
+        _ command: MetadataCommand, from origin: Origin, purpose: String, unused: UInt64? = nil
+    ) {
+        lastNumber += 1
+        outstanding.append(
+            Outstanding(
+                number: lastNumber, command: command.encoded(), origin: origin, purpose: purpose,
+                proposedAt: node.now.nanoseconds, unused: unused))
+    }
+
+    /// Sends the leader all proposals that it has not got yet, and repeats those that are not applied after a while.
+    private func forward() {
+        guard !outstanding.isEmpty, let leader = replica.group.leader else { return }
+        outstanding.removeAll { waiting in
+            waiting.unused.map { node.queue(id: $0)?.isUnusedTooLong != true } ?? false
+        }
+        let now = node.now.nanoseconds
+        let floor = outstanding.first?.number ?? 0
+        for place in outstanding.indices {
+            if let retryAt = outstanding[place].retryAt, retryAt > now { continue }
+            let proposal = MetadataProposal(
+                node: configuration.node, incarnation: configuration.incarnation, number: outstanding[place].number,
+                floor: floor
+            ).encoded(outstanding[place].command)
+            outstanding[place].retryAt = now + Limits.proposalRetryMilliseconds * 1_000_000
+            if replica.isLeader {
+                receiveForwarded(proposal)
+            } else {
+                node.cluster?.forward(proposal, to: leader.node)
+            }
+        }
+    }
+
+    /// Takes a proposal of any node. A member that does not lead ignores it, and the proposing node sends it to the
+    /// next leader.
+    func receiveForwarded(_ proposal: [UInt8]) {
+        guard replica.isLeader else { return }
+        // If the group refuses it now, the proposing node sends it again.
+        try? replica.propose(withNodesUp(proposal))
+    }
+
+    /// Adds the nodes that are up to a `nodeStarted` proposal.
+    private func withNodesUp(_ proposal: [UInt8]) -> [UInt8] {
+        guard let member = node.cluster,
+            let hasLostData = MetadataCommand.hasLostData(proposal.dropFirst(MetadataProposal.headerBytes)),
+            let header = proposal.withUnsafeBytes({ MetadataProposal($0) })
+        else { return proposal }
+        var up = (member.upHomes + [member.home]).filter { $0.node != header.node }
+        // A mirror may lead in place of a node without its data. If the mirror's node has restarted too, only its own start
+        // says whether it has the data.
+        if hasLostData { up.removeAll { !applied.hasStarted($0) } }
+        return header.encoded(MetadataCommand.nodeStarted(up: up, hasLostData: hasLostData).encoded())
+    }
+
+    /// Answers proposals that have waited too long with a timeout, because their outcome is unknown. Proposals with the
+    /// origin `.node` never time out.
+    private func giveUp() {
+        guard !outstanding.isEmpty else { return }
+        let now = node.now.nanoseconds
+        giveUp { self.limit(of: $0).map { $0 <= now } ?? false }
+    }
+
+    private func giveUp(where isOver: (Outstanding) -> Bool) {
+        let over = outstanding.filter(isOver)
+        guard !over.isEmpty else { return }
+        outstanding.removeAll(where: isOver)
+        for waiting in over {
+            tell(waiting.origin, .failed(.metadataTimeout(waiting.purpose, node.configuration.name)))
+        }
+    }
+
+    /// The node's disk has failed: answers the waiting requests of the control plane. Clients learn it from their
+    /// closed connections.
+    func abandon() {
+        appliedByPeers = [:]
+        tellWhatIsKnown()
+        giveUp { if case .control = $0.origin { true } else { $0.origin == .check } }
+    }
+
+    private func limit(of waiting: Outstanding) -> UInt64? {
+        if case .node = waiting.origin { return nil }
+        let longest = waiting.proposedAt + Limits.proposalMilliseconds * 1_000_000
+        guard replica.group.leader == nil else { return longest }
+        return min(longest, max(waiting.proposedAt, leaderlessSince) + Limits.leaderlessMilliseconds * 1_000_000)
+    }
+
+    // MARK: Events
+
+    /// A node can be reached again. If it leads, it gets all proposals again, because the old link may have lost them.
+    func peerUp(_ peer: UInt32) {
+        if replica.group.leader?.node == peer { sendAgain() }
+    }
+
+    private func sendAgain() {
+        for place in outstanding.indices { outstanding[place].retryAt = nil }
+        replica.wake()
+    }
+
+    /// When the next proposal must be sent again or times out.
+    var nextDeadline: UInt64? {
+        var earliest = untold.first?.limit ?? .max
+        for waiting in outstanding {
+            if let limit = limit(of: waiting) { earliest = min(earliest, limit) }
+            if replica.group.leader != nil { earliest = min(earliest, waiting.retryAt ?? 0) }
+        }
+        return earliest == .max ? nil : earliest
+    }
+
+    /// Times out old proposals, and wakes the member to send others again.
+    func advance() {
+        stopWaiting()
+        guard !outstanding.isEmpty else { return }
+        giveUp()
+        if let due = nextDeadline, due <= node.now.nanoseconds { replica.wake() }
+    }
+
+    // MARK: Applying
+
+    func apply(_ entry: RaftEntry) {
+        node.topology.move(to: entry.index)
+        guard entry.kind == .command else { return }
+        entry.payload.bytes.withUnsafeBytes { bytes in
+            guard let proposal = MetadataProposal(bytes),
+                let command = try? MetadataCommand.decode(bytes.dropFirst(MetadataProposal.headerBytes)).command
+            else { return unreadable += 1 }
+            guard applied.admit(proposal) else { return }
+            let answer = apply(command, of: proposal, at: entry.index)
+            guard proposal.node == configuration.node, proposal.incarnation == configuration.incarnation else { return }
+            if case .nodeStarted = command, proposal.number == catchingUp { node.cluster?.caughtUp() }
+            guard let place = outstanding.firstIndex(where: { $0.number == proposal.number }) else { return }
+            let origin = outstanding.remove(at: place).origin
+            var binding: Channel?
+            if case .change(.bind) = command, case .channel(let reference) = origin {
+                binding = node.channel(reference)
+            }
+            binding?.bound()
+            tell(origin, answer, onceAppliedTo: entry.index)
+            binding?.replay()
+        }
+    }
+
+    private func apply(_ command: MetadataCommand, of proposal: MetadataProposal, at index: UInt64) -> Answer {
+        defer { node.forgetCascade() }
+        switch command {
+        case .change(let change):
+            return node.apply(change, index: index)
+        case .nodeStarted(let up, let hasLostData):
+            let started = QueueHome(node: proposal.node, incarnation: proposal.incarnation)
+            node.mirrorsStarted(on: started, up: up, hasLostData: hasLostData, at: index)
+            node.removeLost(of: proposal.node, before: proposal.incarnation)
+            node.policyRollout.endImports(of: proposal.node)
+            return .done
+        case .nodeDown(let home):
+            node.mirrorsEnded(on: home, at: index)
+            node.removeLost(of: home.node, before: home.incarnation &+ 1)
+            return .done
+        case .mirrors(let changes):
+            for change in changes { node.apply(change, at: index) }
+            return .done
+        }
+    }
+
+    // MARK: Replication
+
+    func prepareFlush() {
+        forward()
+        if replica.isLeader { replica.promoteLearners() }
+    }
+
+    func leaderChanged() {
+        if replica.group.leader == nil { leaderlessSince = node.now.nanoseconds }
+        record(replica.group.leader, term: replica.group.term)
+        node.cluster?.mirrors.review()
+        sendAgain()
+    }
+
+    func membershipChanged() { replica.wake() }
+
+    func isLogTooLong(_ group: borrowing RaftGroup) -> Bool {
+        group.lastPosition.index - group.basePosition.index > UInt64(configuration.snapshotEntries)
+            && group.appliedIndex > group.snapshot.position.index
+    }
+
+    var entriesKept: UInt64 { UInt64(configuration.snapshotEntries / 4) }
+    var snapshotBytes: Int { replica.snapshots.last?.bytes.count ?? 0 }
+
+    func snapshot(at index: UInt64) -> SnapshotSlices {
+        let snapshot = MetadataSnapshot(
+            index: index, applied: applied, changes: node.wholeTopology, mirrorings: node.allMirrorings
+        ).encoded()
+        return { bytes, _ in
+            bytes = snapshot
+            return true
+        }
+    }
+
+    func install(_ snapshot: [UInt8]) throws(SnapshotUnreadable) {
+        try restore(snapshot)
+        // It may hold the start of a node whose mirrors may lead now.
+        node.cluster?.mirrors.review()
+        answerLost()
+    }
+
+    /// A snapshot has applied proposals of this node, but holds no answers: their outcome is unknown here.
+    private func answerLost() {
+        if applied.contains(node: configuration.node, incarnation: configuration.incarnation, number: catchingUp) {
+            node.cluster?.caughtUp()
+        }
+        giveUp {
+            applied.contains(node: configuration.node, incarnation: configuration.incarnation, number: $0.number)
+        }
+    }
+}
+
+extension ProtocolException {
+    /// No majority has confirmed a change in time; it may still be applied (RabbitMQ since 3.13, with Khepri in a
+    /// minority: "INTERNAL_ERROR - Could not declare queue 'q' in vhost '/' on node 'n' because the metadata store
+    /// operation timed out"; rabbitmq-server, pull request 11980. Mnesia in 3.10 reports success and loses the changes
+    /// of one side).
+    static func metadataTimeout(_ purpose: String, _ node: String) -> ProtocolException {
+        ProtocolException(
+            .internalError, "Could not \(purpose) on node '\(node)' because the metadata store operation timed out")
+    }
+}
+
+extension TopologyChange {
+    /// What the change does, in RabbitMQ's words.
+    var purpose: String {
+        switch self {
+        case .declareVirtualHost(let name): "create vhost '\(name)'"
+        case .deleteVirtualHost(let name): "delete vhost '\(name)'"
+        case .declareExchange(let host, let name, _): "declare exchange '\(name)' in vhost '\(host)'"
+        case .deleteExchange(let host, let name, _): "delete exchange '\(name)' in vhost '\(host)'"
+        case .declareQueue(let host, let name, _): "declare queue '\(name)' in vhost '\(host)'"
+        case .deleteQueue(let host, let name, _): "delete queue '\(name)' in vhost '\(host)'"
+        case .bind(let host, let exchange, _): "bind to exchange '\(exchange)' in vhost '\(host)'"
+        case .unbind(let host, let exchange, _): "unbind from exchange '\(exchange)' in vhost '\(host)'"
+        case .setPolicy(let host, let policy): "set policy '\(policy.name)' in vhost '\(host)'"
+        case .clearPolicy(let host, let name): "clear policy '\(name)' in vhost '\(host)'"
+        case .setSetting(let setting): "set \(setting.id)"
+        case .clearSetting(let id): "clear \(id)"
+        case .importing: "import definitions"
+        }
+    }
+}

@@ -1,0 +1,186 @@
+internal import WarrenAMQP
+internal import WarrenManagementModel
+
+/// The whole metadata at one index of the log: the applied proposals of each node, and the changes that build the
+/// topology, each with its index, in an order in which they can be applied.
+///
+/// Sizes are in octets; numbers are big-endian. A list is its length 4 and its elements.
+///
+///     snapshot         index 8 | list of nodes | list of changes | list of mirrored queues
+///     node             number 4 | incarnation 8 | floor 8 | list of applied proposals, each 8
+///     change           size 4 | `MetadataCommand`
+///     mirrored queue   id 8 | `QueueMirroring`
+struct MetadataSnapshot {
+    var index: UInt64
+    var applied: AppliedProposals
+    var changes: [IndexedChange]
+    /// The leader and mirrors of mirrored queues, by queue id.
+    var mirrorings: [(queue: UInt64, mirroring: QueueMirroring)] = []
+
+    func encoded() -> [UInt8] {
+        var writer = WireWriter()
+        writer.write(index)
+        writer.write(UInt32(applied.origins.count))
+        for origin in applied.origins {
+            writer.write(origin.node)
+            writer.write(origin.incarnation)
+            writer.write(origin.floor)
+            writer.write(UInt32(origin.numbers.count))
+            for number in origin.numbers { writer.write(number) }
+        }
+        writer.write(UInt32(changes.count))
+        for (index, change) in changes {
+            let bytes = MetadataCommand.change(change).encoded(index: index)
+            bytes.withUnsafeBytes { writer.writeLongBytes($0) }
+        }
+        writer.write(UInt32(mirrorings.count))
+        // order-free: an array
+        for (queue, mirroring) in mirrorings {
+            writer.write(queue)
+            mirroring.encode(into: &writer)
+        }
+        return Array(writer.bytes)
+    }
+
+    init(
+        index: UInt64, applied: AppliedProposals, changes: [IndexedChange],
+        mirrorings: [(queue: UInt64, mirroring: QueueMirroring)] = []
+    ) {
+        self.mirrorings = mirrorings
+        self.index = index
+        self.applied = applied
+        self.changes = changes
+    }
+
+    /// Throws if the bytes are malformed.
+    init(_ bytes: [UInt8]) throws(WireError) {
+        self = try bytes.withUnsafeBufferPointer { bytes throws(WireError) in
+            try MetadataSnapshot(UnsafeRawBufferPointer(bytes))
+        }
+    }
+
+    private init(_ bytes: UnsafeRawBufferPointer) throws(WireError) {
+        var reader = WireReader(bytes)
+        index = try reader.readUInt64()
+        var origins: [AppliedProposals.Origin] = []
+        for _ in 0..<(try reader.readUInt32()) {
+            let node = try reader.readUInt32()
+            let incarnation = try reader.readUInt64()
+            var origin = AppliedProposals.Origin(
+                node: node, incarnation: incarnation, floor: try reader.readUInt64(), numbers: [])
+            for _ in 0..<(try reader.readUInt32()) { origin.numbers.append(try reader.readUInt64()) }
+            origins.append(origin)
+        }
+        applied = AppliedProposals(origins)
+        changes = []
+        for _ in 0..<(try reader.readUInt32()) {
+            let (index, command) = try MetadataCommand.decode(try reader.readLongBytes())
+            guard case .change(let change) = command else { throw .malformed }
+            changes.append((index, change))
+        }
+        for _ in 0..<(try reader.readUInt32()) {
+            let queue = try reader.readUInt64()
+            mirrorings.append((queue, try QueueMirroring(from: &reader)))
+        }
+        guard reader.remaining == 0 else { throw .malformed }
+    }
+}
+
+/// The topology as a list of changes, and back.
+extension Node {
+    /// The changes that make the whole topology, in an order in which they can be applied.
+    var wholeTopology: [IndexedChange] {
+        var changes = settingChanges(of: nil)
+        if topology.virtualHosts["/"] == nil { changes.append((topology.index, .deleteVirtualHost(name: "/"))) }
+        for host in topology.sortedVirtualHosts {
+            changes.append((topology.index, .declareVirtualHost(name: host.name)))
+            changes += settingChanges(of: host)
+            // Policies come before the queues and exchanges that they apply to, so that these have them from the
+            // beginning.
+            for policy in host.policies.sorted {
+                changes.append((topology.index, .setPolicy(virtualHost: host.name, policy)))
+            }
+            let exchanges = host.sortedExchanges
+            for exchange in exchanges where !exchange.isSystem {
+                changes.append(
+                    (
+                        topology.index,
+                        .declareExchange(virtualHost: host.name, name: exchange.name, settings: exchange.settings)
+                    ))
+            }
+            for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) {
+                changes.append(
+                    (queue.id, .declareQueue(virtualHost: host.name, name: queue.name, settings: queue.settings)))
+            }
+            for exchange in exchanges {
+                for binding in exchange.bindings {
+                    changes.append(
+                        (topology.index, .bind(virtualHost: host.name, exchange: exchange.name, binding)))
+                }
+            }
+        }
+        return changes
+    }
+
+    /// Replaces the topology with that of a snapshot. Queues that are in both keep their messages.
+    func install(_ snapshot: MetadataSnapshot) {
+        var keptHosts: Set<ExactName> = []
+        var keptExchanges = NameTable<[Destination: ExchangeDefinition]>()
+        var keptQueues: Set<UInt64> = []
+        var keptPolicies = NameTable<[Policy]>()
+        var keptBindings = NameTable<[Destination: Set<Binding>]>()
+        for (index, change) in snapshot.changes {
+            switch change {
+            case .declareVirtualHost(let name): keptHosts.insert(name.exact)
+            case .declareExchange(let host, let name, let settings):
+                keptExchanges[host, default: [:]][.exchange(name)] = settings
+            case .declareQueue: keptQueues.insert(index)
+            case .bind(let host, let exchange, let binding):
+                keptBindings[host, default: [:]][.exchange(exchange), default: []].insert(binding)
+            case .setPolicy(let host, let policy): keptPolicies[host, default: []].append(policy)
+            case .deleteVirtualHost, .deleteExchange, .deleteQueue, .unbind, .clearPolicy: break
+            case .setSetting, .clearSetting, .importing: break
+            }
+        }
+        clearSettings(missingIn: snapshot)
+        for host in topology.sortedVirtualHosts {
+            guard keptHosts.contains(host.name.exact) else {
+                _ = apply(.deleteVirtualHost(name: host.name), index: snapshot.index)
+                continue
+            }
+            let kept = keptPolicies[host.name] ?? []
+            for policy in host.policies.sorted where !kept.contains(where: { $0.name === policy.name }) {
+                _ = apply(.clearPolicy(virtualHost: host.name, name: policy.name), index: snapshot.index)
+            }
+            for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) where !keptQueues.contains(queue.id) {
+                host.removeQueue(queue.name)
+                _ = retire(queue)
+            }
+            for exchange in host.sortedExchanges {
+                if !exchange.isSystem, keptExchanges[host.name]?[.exchange(exchange.name)] != exchange.settings {
+                    host.removeExchange(exchange)
+                    continue
+                }
+                let kept = keptBindings[host.name]?[.exchange(exchange.name)] ?? []
+                for binding in exchange.bindings where !kept.contains(binding) { host.unbind(exchange, binding) }
+            }
+        }
+        // Removing bindings may have deleted auto-delete exchanges that the snapshot has: declares everything again.
+        for (index, change) in snapshot.changes {
+            _ = apply(change, index: index)
+        }
+        // The sessions with mirrors that begin now name this index: a mirror looks at them once it has applied it too.
+        topology.move(to: snapshot.index)
+        // order-free: an array
+        for (id, mirroring) in snapshot.mirrorings { queue(id: id)?.mirroringChanged(to: mirroring) }
+        topology.invalidateRoutes()
+        forgetCascade()
+    }
+
+    /// Forgets which exchanges went with their last binding. Only a node outside a cluster writes them to its journal:
+    /// in a cluster, applying the log again deletes them again.
+    func forgetCascade() {
+        // order-free: each is emptied
+        for host in topology.virtualHosts.values where !host.gone.isEmpty { host.gone = [] }
+    }
+}

@@ -1,0 +1,130 @@
+internal import DequeModule
+internal import WarrenAMQP
+
+/// A node as a member of a cluster.
+extension Node {
+    /// Whether clients may use the node. A member of a cluster serves them only once its metadata has caught up.
+    package var isServing: Bool { cluster?.isServing ?? true }
+
+    /// Whether the node is a member of a cluster and does not reach more than half of it, itself included.
+    package var isInMinority: Bool { cluster.map { !$0.hasMajority } ?? false }
+
+    /// Takes the bytes of one `ClusterTransport.send` of another node. Call `tick` afterwards.
+    package func receive(fromPeer peer: UInt32, bytes: UnsafeRawBufferPointer, now: Instant) {
+        advance(to: now)
+        cluster?.receive(bytes, from: peer)
+    }
+
+    /// The link to another node was opened. Call `tick` afterwards.
+    package func linkOpened(_ peer: UInt32, now: Instant) {
+        advance(to: now)
+        cluster?.linkOpened(peer)
+    }
+
+    /// The link to another node was lost or replaced, and bytes on their way may be lost. Call `tick` afterwards.
+    package func linkReset(_ peer: UInt32, now: Instant) {
+        advance(to: now)
+        cluster?.linkReset(peer)
+    }
+
+    /// Another node was shut down properly and has closed its links: it will be back with all its data. Call `tick`
+    /// afterwards.
+    package func peerStopped(_ peer: UInt32, now: Instant) {
+        advance(to: now)
+        cluster?.stopped(peer)
+    }
+
+    /// Whether the node leads the cluster's metadata.
+    package var leadsMetadata: Bool { cluster?.metadata.replica.isLeader ?? false }
+
+    /// The node's number in the cluster, from 1.
+    var number: UInt32 { configuration.cluster?.node ?? 1 }
+
+    /// The wall clock, in milliseconds since 1970 as far as the node knows it.
+    var wallMilliseconds: UInt64 { (now.nanoseconds &+ configuration.clockOffset) / 1_000_000 }
+
+    /// Converts the wall clock's milliseconds since 1970 to nanoseconds of the node's own clock.
+    func nanoseconds(ofWall milliseconds: UInt64) -> UInt64 {
+        let (nanoseconds, isTooLate) = milliseconds.multipliedReportingOverflow(by: 1_000_000)
+        guard !isTooLate else { return .max }
+        return nanoseconds > configuration.clockOffset ? nanoseconds - configuration.clockOffset : 0
+    }
+
+    /// When a tick is due even if nothing happens.
+    var earliestDeadline: Instant? {
+        guard cluster != nil || !replicas.all.isEmpty, storageFailure == nil else { return timers.nextDeadline }
+        let deadlines = [
+            timers.nextDeadline, cluster?.nextDeadline, replicas.nextDeadline.map { Instant(nanoseconds: $0) },
+        ]
+        return deadlines.compactMap { $0 }.min()
+    }
+
+    /// Closes all client connections, with the words of a RabbitMQ node that pauses (`rabbit_reader`: its connections
+    /// end with the application), and fails the open requests of the control plane.
+    func dismissClients() {
+        for connection in sortedConnections {
+            connection.fail(.brokerStops)
+            noteDirty(connection)
+        }
+        let (requests, proposals) = work.removeControlRequests()
+        for number in requests { answerControl(number, .failed(.lostMajority(configuration.name))) }
+        for number in proposals { answerControl(number, .failed(.notServing(configuration.name))) }
+        wakeUnlessTicking()
+    }
+
+    /// Ends the node like a crash: its files and sockets are gone already. Callers in this process get an answer, and
+    /// nothing else happens.
+    package func abandon(now: Instant) {
+        self.now = now
+        isShuttingDown = true
+        for connection in sortedConnections {
+            let transport = connection.transport
+            connection.close()
+            transport?.update(connection)
+            connection.transport = nil
+        }
+        failRequests()
+        wake = nil
+        onStorageFailure = nil
+    }
+
+    /// The latest incarnation of a node that is the home of a transient queue; nil if there is none.
+    func lastTransientHome(on node: UInt32) -> QueueHome? {
+        topology.queues.slots.reduce(nil) { latest, queue in
+            guard let queue, !queue.isDurable, let home = queue.home, home.node == node else { return latest }
+            return latest.map { $0.incarnation >= home.incarnation } == true ? latest : home
+        }
+    }
+
+    /// A node has gone or has started again: removes the transient queues of its earlier incarnations (RabbitMQ,
+    /// "Clustering": transient queues are deleted with their node).
+    func removeLost(of node: UInt32, before incarnation: UInt64) {
+        for host in topology.sortedVirtualHosts {
+            for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) where !queue.isDurable {
+                guard let declared = queue.home, declared.node == node, declared.incarnation < incarnation
+                else { continue }
+                host.removeQueue(queue.name)
+                topology.invalidateRoutes()
+                _ = retire(queue)
+            }
+        }
+    }
+}
+
+extension ProtocolException {
+    /// RabbitMQ's words to the clients of a broker that stops or pauses.
+    static var brokerStops: ProtocolException {
+        ProtocolException(.connectionForced, "broker forced connection closure with reason 'shutdown'")
+    }
+
+    /// The answer to a change that was under way: the other nodes may still commit it.
+    static func lostMajority(_ node: String) -> ProtocolException {
+        ProtocolException(.connectionForced, "node '\(node)' cannot reach a majority of its cluster any more")
+    }
+
+    /// The control plane asked for a change, and this node cannot reach a majority or has not caught up with it.
+    static func notServing(_ node: String) -> ProtocolException {
+        ProtocolException(
+            .internalError, "node '\(node)' cannot reach a majority of its cluster, or has not caught up with it yet")
+    }
+}

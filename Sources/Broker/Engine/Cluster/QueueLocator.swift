@@ -1,0 +1,51 @@
+internal import WarrenAMQP
+
+/// How the home of a new queue is chosen, from the argument `x-queue-master-locator` (RabbitMQ, "Classic Queue
+/// Mirroring": queue leader location). The node that proposes the declaration chooses.
+enum QueueLocator: String {
+    /// The node that the client is connected to.
+    case clientLocal = "client-local"
+    /// The node with the fewest queues; if there are several, the one with the lowest number.
+    case minMasters = "min-masters"
+    /// Any node.
+    case random
+
+    static let argument = "x-queue-master-locator"
+
+    /// Reads the argument of a declaration. RabbitMQ ignores a value that it does not know
+    /// (`rabbit_queue_master_location_misc:get_location`, `rabbit_classic_queue:declare`), and an exclusive queue is
+    /// always on the node of its connection.
+    init(_ settings: QueueDefinition) {
+        let text = settings.arguments[Self.argument]?.text
+        self = settings.exclusiveOwner == nil ? text.flatMap(QueueLocator.init) ?? .clientLocal : .clientLocal
+    }
+}
+
+extension ClusterMember {
+    /// The node of a quorum queue's first leader (RabbitMQ, "Quorum Queues": queue leader location): the node that the
+    /// client is connected to, or with "balanced" the member's node that leads the fewest queues.
+    func firstLeader(of settings: QueueDefinition, in node: Node) -> QueueHome {
+        guard settings.arguments[QuorumSettings.leaderLocator]?.text == "balanced" else { return home }
+        var counts: [UInt32: Int] = [:]
+        for queue in node.quorum.sorted {
+            if let leader = queue.member?.leader { counts[leader, default: 0] += 1 }
+        }
+        let homes = (upHomes + [home]).filter { settings.members.contains($0.node) }
+        return homes.min { (counts[$0.node] ?? 0, $0.node) < (counts[$1.node] ?? 0, $1.node) } ?? home
+    }
+
+    /// Chooses the home of a queue that is declared through this node. Only nodes that are up can be chosen.
+    func home(of settings: QueueDefinition, in node: Node) -> QueueHome {
+        let homes = (upHomes + [home]).sorted { $0.node < $1.node }
+        switch QueueLocator(settings) {
+        case .clientLocal: return home
+        case .random: return homes[node.randomNumber(below: homes.count)]
+        case .minMasters:
+            var counts: [UInt32: Int] = [:]
+            for queue in node.topology.queues.slots {
+                if let home = queue?.home { counts[home.node, default: 0] += 1 }
+            }
+            return homes.min { counts[$0.node, default: 0] < counts[$1.node, default: 0] } ?? home
+        }
+    }
+}

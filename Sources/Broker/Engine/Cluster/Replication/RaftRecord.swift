@@ -1,0 +1,314 @@
+internal import WarrenBasics
+internal import WarrenJournal
+internal import WarrenRaft
+
+/// The records of a Raft group in the journal. Sizes are in octets; numbers are little-endian.
+///
+///     raftWrite       group 8 | `WriteFlags` 1 | first index 8
+///       if flagged    the member that wrote the record
+///       if flagged    term 8 | the member that has the vote
+///       each entry    index 8 | term 8 | kind 1 | size 4 | bytes
+///     raftSnapshot    group 8 | index 8 | term 8 | offset 8 | flags 1 | voters 4 | learners 4 | members | bytes
+///     a member        node 4 | incarnation 8, or 4 without the flag for long members, as earlier versions wrote
+///
+/// A `raftWrite` replaces all entries stored before, from its first index on. A snapshot counts once its last piece is
+/// there.
+enum RaftRecord {
+    /// The number of the metadata group.
+    static let metadata: UInt64 = 1
+
+    /// The flags of a `raftWrite`.
+    struct WriteFlags: OptionSet {
+        let rawValue: UInt8
+
+        /// A hard state follows; `vote` says whether it contains a vote.
+        static let hardState = WriteFlags(rawValue: 1)
+        static let vote = WriteFlags(rawValue: 2)
+        /// All earlier records of the group are void.
+        static let anew = WriteFlags(rawValue: 4)
+        /// The identity of the member follows.
+        static let member = WriteFlags(rawValue: 8)
+        /// The member here has lost its data and must not run again.
+        static let lost = WriteFlags(rawValue: 16)
+        static let longMembers = WriteFlags(rawValue: 32)
+        /// Only for the metadata: members of the node's other groups may have lost data, and have not been marked as
+        /// lost yet.
+        static let othersLost = WriteFlags(rawValue: 64)
+        /// Those members have been marked as lost. The record holds nothing else.
+        static let othersTold = WriteFlags(rawValue: 128)
+    }
+
+    fileprivate static let lastPieceFlag: UInt8 = 1
+    fileprivate static let longMembersFlag: UInt8 = 2
+    /// Group, flags and first index.
+    private static let writeBytes = 8 + 1 + 8
+    private static let memberBytes = 12
+    private static let hardStateBytes = 8 + memberBytes
+    /// Index, term, kind and size of an entry.
+    private static let entryBytes = 8 + 8 + 1 + 4
+
+    /// Writes a `raftWrite` straight into the journal. It names the member only if earlier records do not.
+    static func append(
+        group: UInt64, of member: MemberID? = nil, _ more: WriteFlags = [], hardState: HardState?, firstIndex: UInt64,
+        _ entries: some Collection<RaftEntry>, to journal: inout Journal
+    ) {
+        var flags = more.union(.longMembers)
+        if hardState != nil { flags.insert(.hardState) }
+        if hardState?.vote != nil { flags.insert(.vote) }
+        if member != nil { flags.insert(.member) }
+        var size = writeBytes + (member == nil ? 0 : memberBytes) + (hardState == nil ? 0 : hardStateBytes)
+        for entry in entries { size += entryBytes + entry.payload.bytes.count }
+        var writer = ByteWriter(journal.append(kind: RecordKind.raftWrite.rawValue, byteCount: size), count: size)
+        writer.write(group)
+        writer.write(flags.rawValue)
+        writer.write(firstIndex)
+        if let member {
+            writer.write(member.node)
+            writer.write(member.incarnation)
+        }
+        if let hardState {
+            writer.write(hardState.term)
+            writer.write(hardState.vote?.node ?? 0)
+            writer.write(hardState.vote?.incarnation ?? 0)
+        }
+        for entry in entries {
+            writer.write(entry.index)
+            writer.write(entry.term)
+            writer.write(entry.kind.rawValue)
+            writer.write(UInt32(clamping: entry.payload.bytes.count))
+            entry.payload.bytes.withUnsafeBytes { writer.write($0) }
+        }
+    }
+
+    /// Writes that a new member of a group starts here. Records of an earlier member do not belong to it.
+    static func appendBeginning(
+        group: UInt64, of member: MemberID, _ more: WriteFlags = [], to journal: inout Journal
+    ) {
+        append(
+            group: group, of: member, more.union(.anew), hardState: nil, firstIndex: 1, EmptyCollection(), to: &journal)
+    }
+
+    /// Writes that the member here has lost its data and must not run again.
+    static func appendLoss(group: UInt64, _ more: WriteFlags = [], to journal: inout Journal) {
+        append(
+            group: group, more.union([.anew, .lost]), hardState: nil, firstIndex: 1, EmptyCollection(), to: &journal)
+    }
+
+    /// Writes that the members of the node's other groups have been marked as lost.
+    static func appendTold(to journal: inout Journal) {
+        append(group: metadata, .othersTold, hardState: nil, firstIndex: 1, EmptyCollection(), to: &journal)
+    }
+
+    /// Writes the new bytes of a snapshot into the journal. Only the last piece may be shorter than the others.
+    static func append(
+        group: UInt64, _ mark: SnapshotMark, _ snapshot: [UInt8], from offset: inout Int, isWhole: Bool,
+        to journal: inout Journal
+    ) {
+        while offset + Limits.snapshotPieceBytes < snapshot.count || isWhole {
+            let end = min(offset + Limits.snapshotPieceBytes, snapshot.count)
+            let isLast = isWhole && end == snapshot.count
+            let bytes = encode(group: group, mark, offset: offset, isLast: isLast, snapshot[offset..<end])
+            let target = journal.append(kind: RecordKind.raftSnapshot.rawValue, byteCount: bytes.count)
+            bytes.withUnsafeBytes { target.copyMemory(from: $0.baseAddress.unsafelyUnwrapped, byteCount: $0.count) }
+            offset = end
+            if isLast { return }
+        }
+    }
+
+    private static func encode(
+        group: UInt64, _ mark: SnapshotMark, offset: Int, isLast: Bool, _ piece: ArraySlice<UInt8>
+    ) -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.appendNumber(group)
+        bytes.appendNumber(mark.position.index)
+        bytes.appendNumber(mark.position.term)
+        bytes.appendNumber(UInt64(offset))
+        bytes.append(longMembersFlag | (isLast ? lastPieceFlag : 0))
+        bytes.appendNumber(UInt32(mark.membership.voters.count))
+        bytes.appendNumber(UInt32(mark.membership.learners.count))
+        for member in mark.membership.voters + mark.membership.learners {
+            bytes.appendNumber(member.node)
+            bytes.appendNumber(member.incarnation)
+        }
+        bytes += piece
+        return bytes
+    }
+}
+
+/// The records of all Raft groups in the journal, by group.
+struct StoredGroups {
+    private(set) var groups: [UInt64: StoredGroup] = [:]
+
+    /// The records must not be used yet, and their segments must not be removed.
+    var isHeld = false
+    /// Damaged parts of the journal were skipped: records of any group may be missing.
+    var isSalvaged = false
+
+    /// Reads a `raftWrite` of a segment; false if it is malformed.
+    mutating func applyWrite(_ payload: UnsafeRawBufferPointer, in segment: UInt64) -> Bool {
+        guard let group = payload.firstNumber else { return false }
+        return groups[group, default: StoredGroup()].applyWrite(payload, in: segment)
+    }
+
+    /// Reads a `raftSnapshot`; false if it is malformed.
+    mutating func applySnapshot(_ payload: UnsafeRawBufferPointer) -> Bool {
+        guard let group = payload.firstNumber else { return false }
+        return groups[group, default: StoredGroup()].applySnapshot(payload)
+    }
+
+    /// Removes and returns the records of a group.
+    mutating func remove(_ group: UInt64) -> StoredGroup { groups.removeValue(forKey: group) ?? StoredGroup() }
+}
+
+/// The state of one group, read from its journal records one by one.
+struct StoredGroup {
+    private(set) var hardState = HardState()
+    /// The newest complete snapshot.
+    private(set) var snapshot: (mark: SnapshotMark, bytes: [UInt8])?
+    private(set) var entries: [RaftEntry] = []
+    private var partial: (mark: SnapshotMark, bytes: [UInt8])?
+    /// The index of the first entry in each segment, in order.
+    private var segments: [(segment: UInt64, first: UInt64)] = []
+
+    /// The member that the records name.
+    private var named: MemberID?
+    /// The member here has lost its data, and no new one has started since.
+    private(set) var isLost = false
+    /// Only for the metadata: members of the node's other groups may have lost data, and have not been marked as lost
+    /// yet.
+    private(set) var areOthersLost = false
+
+    /// The member that these records belong to; nil if they say that the node is not a member.
+    func member(on node: UInt32) -> MemberID? {
+        let logged = entries.filter { $0.kind == .membership }.compactMap { Membership(entry: $0) }
+        let memberships = [snapshot?.mark.membership].compactMap { $0 } + logged
+        guard let latest = memberships.last else { return named ?? MemberID(node: node) }
+        guard let named else { return (latest.voters + latest.learners).last { $0.node == node } }
+        // The log of a new member may not have reached the entry that added it.
+        return latest.contains(named) || !memberships.contains { $0.contains(named) } ? named : nil
+    }
+
+    /// Whether the member was added to a group that was already running.
+    var isNewcomer: Bool { named.map { $0.incarnation > 0 } ?? false }
+
+    /// Whether the journal has no records of the group.
+    var isEmpty: Bool {
+        hardState == HardState() && snapshot == nil && entries.isEmpty && named == nil && !isLost
+    }
+
+    /// Reads a `raftWrite` of a segment; false if it is malformed.
+    mutating func applyWrite(_ payload: UnsafeRawBufferPointer, in segment: UInt64) -> Bool {
+        var reader = ByteReader(payload)
+        guard reader.uint64() != nil, let bits = reader.uint8(), let first = reader.uint64() else {
+            return false
+        }
+        let flags = RaftRecord.WriteFlags(rawValue: bits)
+        if flags.contains(.othersTold) {
+            areOthersLost = false
+            return true
+        }
+        let isLong = flags.contains(.longMembers)
+        if flags.contains(.anew) {
+            let areOthersLost = areOthersLost
+            self = StoredGroup()
+            self.areOthersLost = areOthersLost
+        }
+        if flags.contains(.lost) { isLost = true }
+        if flags.contains(.othersLost) { areOthersLost = true }
+        if flags.contains(.member) {
+            guard let member = reader.member(isLong: isLong) else { return false }
+            named = member
+        }
+        if flags.contains(.hardState) {
+            guard let term = reader.uint64(), let member = reader.member(isLong: isLong) else { return false }
+            hardState = HardState(term: term, vote: flags.contains(.vote) ? member : nil)
+        }
+        // Searches from the end: usually no entry is removed, and there may be very many.
+        entries.removeLast(entries.count - (entries.lastIndex { $0.index < first }.map { $0 + 1 } ?? 0))
+        segments.removeLast(segments.count - (segments.lastIndex { $0.first < first }.map { $0 + 1 } ?? 0))
+        if segments.last?.segment != segment { segments.append((segment, first)) }
+        while reader.remaining > 0 {
+            guard let index = reader.uint64(), let term = reader.uint64(), let kind = reader.uint8(),
+                let kind = RaftEntry.Kind(rawValue: kind), let size = reader.uint32(),
+                let bytes = reader.bytes(Int(size))
+            else { return false }
+            entries.append(RaftEntry(index: index, term: term, kind: kind, payload: RaftPayload(Array(bytes))))
+        }
+        return true
+    }
+
+    /// Reads a `raftSnapshot`; false if it is malformed.
+    mutating func applySnapshot(_ payload: UnsafeRawBufferPointer) -> Bool {
+        var reader = ByteReader(payload)
+        guard reader.uint64() != nil, let index = reader.uint64(), let term = reader.uint64(),
+            let offset = reader.uint64(), let flags = reader.uint8()
+        else { return false }
+        guard let membership = reader.membership(isLong: flags & RaftRecord.longMembersFlag != 0) else { return false }
+        let found = SnapshotMark(position: LogPosition(index: index, term: term), membership: membership)
+        if offset == 0 { partial = (found, []) }
+        guard let begun = partial, begun.mark == found, UInt64(begun.bytes.count) == offset else {
+            // The first piece was in a segment that has been removed. A newer snapshot follows.
+            partial = nil
+            return true
+        }
+        partial?.bytes += Array(reader.rest)
+        if flags & RaftRecord.lastPieceFlag != 0 {
+            snapshot = partial
+            partial = nil
+        }
+        return true
+    }
+
+    /// The state that the member restarts with. `membership` is what the group began with. Throws if entries are
+    /// missing.
+    func state(beginning membership: Membership) throws(GroupUnreadable) -> StoredState {
+        let base = snapshot?.mark ?? .beginning(membership)
+        // A snapshot from the leader may have replaced the entries. The member must know that, to replace them in the
+        // journal too: otherwise the next start would discard the entries that follow the snapshot with them.
+        let state = StoredState(hardState: hardState, snapshot: base, entries: entries)
+        guard let damage = state.damage else { return state }
+        let segment = segments.last { $0.first <= damage.index }?.segment ?? 0
+        throw GroupUnreadable("the log is damaged: in segment \(segment) \(damage)")
+    }
+
+    /// Drops all entries after the first gap, to keep the rest of a damaged log.
+    mutating func salvage(beginning membership: Membership) {
+        let base = snapshot?.mark ?? .beginning(membership)
+        while let damage = StoredState(hardState: hardState, snapshot: base, entries: entries).damage {
+            entries.removeAll { $0.index >= damage.index }
+        }
+    }
+}
+
+/// The journal's records of a group are incomplete: the member must not run with them.
+struct GroupUnreadable: Error {
+    /// What is wrong.
+    let reason: String
+
+    init(_ reason: String) { self.reason = reason }
+}
+
+extension ByteReader {
+    fileprivate mutating func member(isLong: Bool) -> MemberID? {
+        guard let node = uint32(), let incarnation = isLong ? uint64() : uint32().map({ UInt64($0) }) else {
+            return nil
+        }
+        return MemberID(node: node, incarnation: incarnation)
+    }
+
+    /// Reads the voters and learners. Their counts come first.
+    fileprivate mutating func membership(isLong: Bool) -> Membership? {
+        guard let voters = uint32(), let learners = uint32(), voters <= Membership.maxMembers,
+            learners <= Membership.maxMembers
+        else { return nil }
+        var members: [MemberID] = []
+        for _ in 0..<voters + learners {
+            guard let member = member(isLong: isLong) else { return nil }
+            members.append(member)
+        }
+        let sorted = (Array(members[..<Int(voters)]), Array(members[Int(voters)...]))
+        // A valid record names no member twice.
+        guard Set(members).count == members.count, members.count <= Membership.maxMembers else { return nil }
+        return Membership(voters: sorted.0, learners: sorted.1)
+    }
+}

@@ -1,0 +1,202 @@
+internal import WarrenJournal
+internal import WarrenRaft
+
+/// A group's writes and snapshots as records of the node's journal.
+extension RaftReplica {
+    func journal(_ write: RaftWrite, _ entries: ArraySlice<RaftEntry>) {
+        node.store.appendRecords {
+            RaftRecord.append(
+                group: write.group, hardState: write.hardState, firstIndex: write.firstIndex, entries, to: &$0
+            )
+        }
+        node.store.whenDurable(.raft(self, .written(ticket: write.ticket)))
+    }
+
+    /// Writes that this member is a new one.
+    func journalBeginning() {
+        node.store.appendRecords {
+            RaftRecord.appendBeginning(group: group.id, of: group.member, saidOfOthers, to: &$0)
+        }
+    }
+
+    /// Writes that there is no member here any more.
+    func journalLoss() {
+        node.store.appendRecords { RaftRecord.appendLoss(group: group.id, saidOfOthers, to: &$0) }
+    }
+
+    private var saidOfOthers: RaftRecord.WriteFlags { areOthersLost ? .othersLost : [] }
+
+    /// The members of the node's other groups have been marked as lost.
+    func othersAreTold() {
+        areOthersLost = false
+        node.store.appendRecords { RaftRecord.appendTold(to: &$0) }
+    }
+
+    /// Something of the group has become durable.
+    func happened(_ event: RaftDurability) {
+        guard let machine, !isLost, !hasEnded else {
+            (isSnapshotPending, isInstalling) = (false, false)
+            return
+        }
+        switch event {
+        case .written(let ticket): isDurable(ticket)
+        case .taken(let index, let bytes):
+            isSnapshotPending = false
+            guard index > snapshots.last?.index ?? 0 else { return }
+            snapshots.append((index, bytes))
+            group.snapshotTaken(at: index, keeping: machine.entriesKept, bytes: Limits.quorumKeptBytes)
+            forgetOldSnapshots()
+            node.quorum.activity &+= 1
+        case .arrived(let mark, let bytes): install(mark, bytes, in: machine)
+        }
+        wake()
+    }
+
+    /// Frees what was kept for a follower that was being sent a snapshot, if that is over. Otherwise only the next
+    /// snapshot would do that, and none comes while publishers wait for the memory.
+    func dropCovered() {
+        guard let machine, !group.isFollowerCatchingUp(now: node.now.nanoseconds) else { return }
+        let before = (group.basePosition, snapshots.count)
+        group.dropCovered(keeping: machine.entriesKept, bytes: Limits.quorumKeptBytes)
+        forgetOldSnapshots()
+        if before != (group.basePosition, snapshots.count) { node.quorum.activity &+= 1 }
+    }
+
+    private func forgetOldSnapshots() {
+        guard let last = snapshots.last?.index else { return }
+        snapshots.removeAll { $0.index < last && !group.isSnapshotNeeded(at: $0.index) }
+    }
+
+    // MARK: Taking
+
+    /// Writes everything that the group needs from the journal again, so that older segments can be removed: a snapshot
+    /// of the state machine, the hard state, and the entries that are not applied yet. A large snapshot takes several
+    /// ticks. The caller may know that the disk has room for it.
+    func writeSnapshot(hasRoom: Bool = false) {
+        guard !isSnapshotPending, !isInstalling, writing == nil, !isCarryingOut, !group.needsFlush, output.isEmpty,
+            !hasEnded, isLost || hasRoom || node.store.space.mayCopy(neededBytes)
+        else { return }
+        let floor = node.store.openSegment()
+        guard !isLost else {
+            journalLoss()
+            return self.floor = floor
+        }
+        let index = group.appliedIndex
+        node.store.appendRecords { journal in
+            let rest = (index + 1..<max(group.lastPosition.index, index) + 1).compactMap { group.entry(at: $0) }
+            RaftRecord.append(
+                group: group.id, of: group.member.incarnation > 0 ? group.member : nil, saidOfOthers,
+                hardState: group.hardState, firstIndex: index + 1, rest, to: &journal)
+        }
+        guard index > 0, let term = group.term(at: index), let machine else { return self.floor = floor }
+        writing = SnapshotWriting(
+            mark: SnapshotMark(
+                position: LogPosition(index: index, term: term), membership: group.membership(at: index)),
+            slices: machine.snapshot(at: index), floor: floor)
+        // Every slice must show the state at this index, whenever it is written.
+        group.setApplyingHeld(true)
+        continueSnapshot()
+        // An idle group has no alarm: nothing else would ask for the next slice.
+        if writing != nil { wake() }
+    }
+
+    /// Writes the next slice of a snapshot, unless much of the snapshot waits for the disk. Other queues may keep the disk
+    /// busy all the time, and this group applies nothing before the last slice: so the snapshot then goes on with a small
+    /// share.
+    func continueSnapshot() {
+        guard var slice = writing else { return }
+        if slice.end <= node.store.journal.durable { slice.durable = slice.journaled }
+        let isBehind = node.store.isBusy
+        let share = isBehind ? Limits.rewritingPendingBytes / 8 : Limits.rewritingPendingBytes
+        guard slice.journaled - slice.durable < share else { return }
+        // Leaves one reference to the bytes, so that appending does not copy them.
+        writing = nil
+        let isWhole = slice.slices(&slice.bytes, max(1, node.configuration.snapshotSliceBytes))
+        node.store.appendRecords {
+            RaftRecord.append(
+                group: group.id, slice.mark, slice.bytes, from: &slice.journaled, isWhole: isWhole, to: &$0)
+        }
+        slice.end = node.store.journal.appended
+        guard isWhole else { return writing = slice }
+        machine?.snapshotWritten(slice.bytes)
+        group.setApplyingHeld(false)
+        floor = slice.floor
+        isSnapshotPending = true
+        node.store.whenDurable(.raft(self, .taken(index: slice.mark.position.index, bytes: slice.bytes)))
+        wake()
+    }
+
+    /// Gives up a snapshot that is being written: there is a newer one.
+    private func endWriting() {
+        writing = nil
+        group.setApplyingHeld(false)
+    }
+
+    // MARK: Sending
+
+    func supply(_ request: SnapshotRead) {
+        // order-free: an array
+        guard let snapshot = snapshots.first(where: { $0.index == request.index }),
+            let start = Int(exactly: request.offset), start <= snapshot.bytes.count
+        else { return }
+        let end = min(start + Limits.snapshotPieceBytes, snapshot.bytes.count)
+        group.supplySnapshot(
+            request, payload: RaftPayload(Array(snapshot.bytes[start..<end])), isLast: end == snapshot.bytes.count,
+            now: node.now.nanoseconds, into: &output)
+    }
+
+    // MARK: Receiving
+
+    func receive(_ piece: SnapshotPiece) {
+        if piece.offset == 0 { arriving.removeAll(keepingCapacity: true) }
+        arriving += piece.payload.bytes
+        guard piece.isLast else { return }
+        endWriting()
+        node.store.appendRecords {
+            var journaled = 0
+            RaftRecord.append(
+                group: group.id, piece.mark, arriving, from: &journaled, isWhole: true, to: &$0)
+        }
+        // No snapshot of this node may start now: it would replace the leader's in the journal.
+        isInstalling = true
+        node.store.whenDurable(.raft(self, .arrived(piece.mark, bytes: arriving)))
+        arriving = []
+    }
+
+    private func install(_ mark: SnapshotMark, _ bytes: [UInt8], in machine: any ReplicatedMachine) {
+        do throws(SnapshotUnreadable) {
+            try machine.install(bytes)
+        } catch {
+            // A node that cannot read the replicated state must stop.
+            return node.store.fail(StorageError("the leader's snapshot at \(mark.position) cannot be read"))
+        }
+        isInstalling = false
+        snapshots = [(mark.position.index, bytes)]
+        group.snapshotInstalled(mark, now: node.now.nanoseconds, into: &output)
+        node.quorum.activity &+= 1
+    }
+}
+
+/// Something of a group that has become durable.
+enum RaftDurability {
+    /// All writes up to a ticket.
+    case written(ticket: UInt64)
+    /// A snapshot that this node has taken.
+    case taken(index: UInt64, bytes: [UInt8])
+    /// A snapshot that the leader has sent.
+    case arrived(SnapshotMark, bytes: [UInt8])
+}
+
+/// A snapshot that this node is writing.
+struct SnapshotWriting {
+    let mark: SnapshotMark
+    let slices: SnapshotSlices
+    /// Once the snapshot is complete, the group needs no segment before this one.
+    let floor: UInt64
+    var bytes: [UInt8] = []
+    /// How many of these bytes are in the journal, and how many of those are known to be durable.
+    var journaled = 0
+    var durable = 0
+    /// The end of the journal after the last slice.
+    var end = JournalPosition.zero
+}

@@ -1,0 +1,253 @@
+internal import WarrenRaft
+
+/// The state machine of a Raft group on one node, which applies the entries.
+protocol ReplicatedMachine: AnyObject {
+    /// Applies one committed entry. All entries come in order, also those that are no commands.
+    func apply(_ entry: RaftEntry)
+    /// The state after the entry at `index`, which was applied last, in slices. Nothing is applied before the last
+    /// slice has been written.
+    func snapshot(at index: UInt64) -> SnapshotSlices
+    /// The last slice has been written, and nothing was applied since the first.
+    func snapshotWritten(_ snapshot: [UInt8])
+    /// Replaces the state with a snapshot of another member.
+    func install(_ snapshot: [UInt8]) throws(SnapshotUnreadable)
+    /// The leader has changed; there may be none.
+    func leaderChanged()
+    /// The members of the group have changed.
+    func membershipChanged()
+    /// This member was removed from the group, and the others no longer need it.
+    func removed()
+    /// Called before each flush of the group.
+    func prepareFlush()
+    /// Called after entries were applied.
+    func applied()
+    /// When the machine must be called even if nothing happens, in nanoseconds.
+    var nextDeadline: UInt64? { get }
+    /// Whether the log is long enough to take a snapshot.
+    func isLogTooLong(_ group: borrowing RaftGroup) -> Bool
+    /// About how many bytes a snapshot has.
+    var snapshotBytes: Int { get }
+    /// How many entries before a snapshot are kept for members that are late.
+    var entriesKept: UInt64 { get }
+}
+
+extension ReplicatedMachine {
+    func snapshotWritten(_ snapshot: [UInt8]) {}
+    func removed() {}
+    func applied() {}
+    var nextDeadline: UInt64? { nil }
+}
+
+/// Appends the next bytes of a snapshot, about `limit` at most; returns whether it is complete.
+typealias SnapshotSlices = (_ bytes: inout [UInt8], _ limit: Int) -> Bool
+
+/// A snapshot that cannot be read.
+struct SnapshotUnreadable: Error {}
+
+/// This node's member of one Raft group: the Raft state machine, its records in the node's journal, and its messages on
+/// the node's links. The `machine` applies the entries.
+final class RaftReplica {
+    /// Unowned: the node outlives everything it owns.
+    unowned(unsafe) let node: Node
+    /// Owns the replica. Weak, because the machine may be freed first, with its queue or its node.
+    private(set) weak var machine: (any ReplicatedMachine)?
+    var group: RaftGroup
+    var output = RaftOutput()
+    private var spare = RaftOutput()
+    /// The group's output is being carried out. No snapshot may start, because the machine is between two log indexes.
+    private(set) var isCarryingOut = false
+    /// The last ticket that the journal has synced, and the last one that was reported to the group.
+    private var persisted: UInt64 = 0
+    private var reported: UInt64 = 0
+    /// Durable snapshots, oldest first. The last one counts; a follower may still need an earlier one.
+    var snapshots: [(index: UInt64, bytes: [UInt8])] = []
+    /// A snapshot that this node has taken is on its way to the disk.
+    var isSnapshotPending = false
+    /// A snapshot from the leader is on its way to the disk, perhaps behind one that this node has taken.
+    var isInstalling = false
+    /// The snapshot that is being written, one slice a tick. Meanwhile no entry is applied.
+    var writing: SnapshotWriting?
+    /// The first part of a snapshot that the leader is sending.
+    var arriving: [UInt8] = []
+    /// The first segment that the journal must keep for the group.
+    var floor: UInt64
+    /// Whether `Replicas` has it in its list of replicas with work to do.
+    var isAwake = false
+    /// The deadlines for which the node has an alarm, the next one last.
+    var alarms: [UInt64] = []
+    /// The replica was removed: its queue is deleted, or another member has taken its place.
+    var hasEnded = false
+    /// The member here is gone: it was removed, or it has lost its data. It must not run again, because it no longer
+    /// knows its vote (Raft §5.2). It only tells senders that it is lost, and a new member may take its place (thesis
+    /// §4.2.1).
+    private(set) var isLost = false
+    /// Only for the metadata: members of the node's other groups may have lost data, and have not been marked as lost
+    /// yet.
+    var areOthersLost = false
+
+    /// - Parameter floor: The first segment that may hold records of the group.
+    init(id: UInt64, member: MemberID, stored: StoredState, floor: UInt64, machine: any ReplicatedMachine, node: Node) {
+        self.node = node
+        self.machine = machine
+        self.floor = floor
+        group = RaftGroup(
+            id: id, member: member, stored: stored, upNodes: node.replicas.upNodes,
+            seed: node.configuration.seed &+ id &* 0x9E37_79B9_7F4A_7C15 &+ UInt64(member.node) &* 0x9E37_79B9
+                &+ node.incarnation,
+            now: node.now.nanoseconds)
+    }
+
+    var isLeader: Bool { group.role == .leader }
+    /// About how many bytes of the journal the group needs.
+    var neededBytes: Int {
+        let waiting = Int(clamping: group.lastPosition.index - group.appliedIndex)
+        return (machine?.snapshotBytes ?? 0) + waiting * Limits.fetchedOverhead
+    }
+
+    /// About how many bytes of the snapshot under way the journal still lacks.
+    var unwrittenBytes: Int { writing.map { max(0, neededBytes - $0.journaled) } ?? 0 }
+
+    /// Memory of its snapshots, in bytes.
+    var residentBytes: Int {
+        // order-free: a sum
+        snapshots.reduce(writing?.bytes.count ?? 0) { $0 + $1.bytes.count }
+    }
+
+    /// Marks the member here as lost.
+    func lose() {
+        isLost = true
+        writing = nil
+        (snapshots, arriving) = ([], [])
+        group.forgetLog()
+        journalLoss()
+    }
+
+    // MARK: Events
+
+    /// Notes that the replica has work to do.
+    func wake() { node.replicas.wake(self) }
+
+    func step(_ message: RaftMessage) {
+        guard !isLost else { return }
+        group.step(message, now: node.now.nanoseconds, into: &output)
+        wake()
+    }
+
+    /// Stands for election without waiting.
+    func campaign() {
+        group.campaign(now: node.now.nanoseconds, into: &output)
+        wake()
+    }
+
+    func peerDown(_ peer: UInt32) {
+        guard !isLost else { return }
+        group.peerDown(peer, now: node.now.nanoseconds, into: &output)
+        wake()
+    }
+
+    func peerUp(_ peer: UInt32) {
+        guard !isLost else { return }
+        group.peerUp(peer, now: node.now.nanoseconds, into: &output)
+        wake()
+    }
+
+    /// Appends a command to the log of a leader; throws if that is not possible now.
+    func propose(_ command: [UInt8]) throws(RaftRefusal) {
+        _ = try group.propose(RaftPayload(command))
+        wake()
+    }
+
+    /// Starts a change of the members, on the leader; throws if that is not possible now.
+    func change(_ change: MembershipChange) throws(RaftRefusal) {
+        _ = try group.changeMembership(change, now: node.now.nanoseconds)
+        wake()
+    }
+
+    /// Transfers the leadership to another member; throws if that is not possible now.
+    func transfer(to member: MemberID) throws(RaftRefusal) {
+        try group.transferLeadership(to: member, now: node.now.nanoseconds)
+        wake()
+    }
+
+    /// Promotes learners that have caught up to voters. If a learner replaces a member that has lost its data, that
+    /// member is removed first.
+    func promoteLearners() {
+        let membership = group.membership
+        for learner in membership.learners {
+            let lost = (membership.voters + membership.learners).first { $0.node == learner.node && $0 < learner }
+            // A refused change is tried again at the next event.
+            if (try? change(lost.map { .remove($0) } ?? .promote(learner))) != nil { return }
+        }
+    }
+
+    /// A node has lost its member: the leader adds a new one, with the incarnation that the node has asked for. The new
+    /// member starts as a learner, so that it has no vote before it has caught up.
+    func replace(_ lost: MemberID, by incarnation: UInt64) {
+        let members = group.membership.voters + group.membership.learners
+        guard isLeader, members.contains(lost), lost.incarnation < incarnation,
+            !members.contains(where: { $0.node == lost.node && lost < $0 })
+        else { return }
+        // If this is refused now, the node asks again.
+        try? change(.addLearner(MemberID(node: lost.node, incarnation: incarnation)))
+    }
+
+    /// What was written up to a ticket is durable; the group hears of it in the next tick.
+    func isDurable(_ ticket: UInt64) {
+        persisted = max(persisted, ticket)
+        wake()
+    }
+
+    /// When a tick is due even if nothing happens, in nanoseconds.
+    var nextDeadline: UInt64? {
+        if persisted > reported || group.needsFlush || !output.isEmpty { return 0 }
+        if writing != nil { return node.now.nanoseconds + Limits.snapshotPauseNanoseconds }
+        guard let own = machine?.nextDeadline else { return group.nextDeadline }
+        return min(own, group.nextDeadline ?? own)
+    }
+
+    // MARK: Ticks
+
+    /// Does the work that is due.
+    func advance() {
+        guard let machine else { return }
+        let now = node.now.nanoseconds
+        if persisted > reported {
+            reported = persisted
+            group.persisted(persisted, now: now, into: &output)
+        }
+        if let due = group.nextDeadline, due <= now { group.tick(now: now, into: &output) }
+        // A flush gives out a limited amount, and the results may need another flush. The rest waits for the next tick.
+        for _ in 0..<Limits.flushesPerTick {
+            machine.prepareFlush()
+            group.flush(now: now, into: &output)
+            guard !output.isEmpty else { break }
+            carryOut(for: machine)
+            guard !hasEnded, !isLost else { return }
+        }
+        if writing != nil { continueSnapshot() } else if machine.isLogTooLong(group) { writeSnapshot() }
+    }
+
+    /// Carries out the group's output, in the order that `RaftOutput` asks for.
+    private func carryOut(for machine: any ReplicatedMachine) {
+        isCarryingOut = true
+        defer { isCarryingOut = false }
+        swap(&output, &spare)
+        for write in spare.writes { journal(write, spare.entries(of: write)) }
+        for message in spare.messages { node.cluster?.send(message) }
+        for request in spare.snapshotReads { supply(request) }
+        for piece in spare.snapshotPieces { receive(piece) }
+        for apply in spare.applies {
+            for entry in spare.entries(of: apply) { machine.apply(entry) }
+        }
+        if !spare.applies.isEmpty { machine.applied() }
+        for notice in spare.notices {
+            switch notice.kind {
+            case .leader: machine.leaderChanged()
+            case .membership: machine.membershipChanged()
+            case .removed: machine.removed()
+            case .transferAborted: break
+            }
+        }
+        spare.removeAll()
+    }
+}

@@ -1,0 +1,239 @@
+internal import WarrenJournal
+package import WarrenManagementModel
+internal import WarrenRaft
+
+/// Records what one node sees of a failover: the leaders, and the confirms of watched queues in buckets of 10 ms.
+///
+/// Used on the node's loop only. The caller that runs the cluster owns it, so that the recording outlives the node.
+/// While no queue is watched, a publish costs only the check of `isWatching`.
+package final class TimelineRecorder {
+    /// One watched queue.
+    private struct Watch {
+        let id: QueueID
+        /// The id of the queue; nil while it is not declared.
+        var number: UInt64?
+        var confirms = ConfirmBuckets()
+        /// The leader as far as this node knows; only for a quorum queue.
+        var leader: String?
+    }
+
+    /// Publishes of a watched queue that are confirmed once the journal is durable up to a position.
+    private struct Waiting {
+        let position: JournalPosition
+        let watch: Int
+        var count: Int
+    }
+
+    /// Whether any queue is watched.
+    @exclusivity(unchecked) private(set) var isWatching = false
+    private var watches: [Watch] = []
+    private var waiting: [Waiting] = []
+    /// The events, oldest first.
+    private var events: [TimelineReading.Seen] = []
+    /// How many events are kept.
+    private static let maxEvents = 512
+    private var leader: (name: String, term: UInt64)?
+
+    /// A recorder that watches no queue yet.
+    package init() {}
+
+    // MARK: Recording
+
+    /// The node has started again: forgets the publishes that waited and the leaders.
+    func begin() {
+        waiting = []
+        leader = nil
+        for place in watches.indices { (watches[place].number, watches[place].leader) = (nil, nil) }
+    }
+
+    /// A queue was declared.
+    func declared(_ number: UInt64, vhost: String, name: String) {
+        guard isWatching else { return }
+        let place = watches.firstIndex { $0.id.name === name && $0.id.vhost === vhost }
+        if let place { watches[place].number = number }
+    }
+
+    /// Publishes of a queue have been confirmed to clients.
+    package func confirmed(queue number: UInt64, count: Int, at now: Instant) {
+        guard let place = watches.firstIndex(where: { $0.number == number }) else { return }
+        watches[place].confirms.add(count, at: now)
+    }
+
+    /// The ids of the queues that are watched.
+    func watched(of candidates: [Queue]) -> [UInt64] {
+        candidates.map(\.id).filter { id in watches.contains { $0.number == id } }
+    }
+
+    /// A publish in confirm mode has gone to queues.
+    func published(to queues: [Queue], _ outcome: PublishOutcome, in node: Node) {
+        guard outcome != .refused else { return }
+        for queue in queues {
+            guard let place = watches.firstIndex(where: { $0.number == queue.id }) else { continue }
+            guard outcome == .mustBeDurable else {
+                watches[place].confirms.add(1, at: node.now)
+                continue
+            }
+            let position = node.store.journal.appended
+            // Publishes of one batch are confirmed together.
+            if let last = waiting.indices.last, waiting[last].watch == place, waiting[last].position >= position {
+                waiting[last].count += 1
+            } else {
+                waiting.append(Waiting(position: position, watch: place, count: 1))
+            }
+        }
+    }
+
+    /// The mirrors of a queue led here have a publish of a channel. It is confirmed when this node's disk has it too.
+    func mirrored(_ queue: Queue, for channel: Channel) {
+        // The publish of another node's client is recorded by that node.
+        guard !channel.connection.isRelay else { return }
+        let node = queue.node
+        published(
+            to: [queue], node.store.journal.appended > node.store.journal.durable ? .mustBeDurable : .settled, in: node)
+    }
+
+    /// The journal is durable up to a position.
+    func becameDurable(_ position: JournalPosition, at now: Instant) {
+        guard !waiting.isEmpty else { return }
+        let count = waiting.firstIndex { $0.position > position } ?? waiting.count
+        for entry in waiting[..<count] { watches[entry.watch].confirms.add(entry.count, at: now) }
+        waiting.removeFirst(count)
+    }
+
+    /// The leader of the metadata has changed; without a name there is none. Only the new leader records its election,
+    /// because the others may learn of it much later.
+    func metadataLeader(_ name: String?, isSelf: Bool, term: UInt64, at now: Instant) {
+        if let name {
+            guard leader?.name != name || leader?.term != term else { return }
+            leader = (name, term)
+            if isSelf { note(.leaderElected, name, term, now) }
+        } else if let lost = leader {
+            leader = nil
+            note(.leaderLost, lost.name, lost.term, now)
+        }
+    }
+
+    private func note(_ kind: ClusterTimeline.Event.Kind, _ node: String, _ term: UInt64, _ now: Instant) {
+        note(
+            ClusterTimeline.Event(
+                at: now.milliseconds, kind: kind, node: node, term: Int(clamping: term),
+                text: "of the metadata"))
+    }
+
+    /// The leader of a quorum queue has changed; without a name there is none. `waiting` counts the publishes of this
+    /// node's clients that wait for the queue.
+    func queueLeader(
+        of number: UInt64, _ name: String?, isSelf: Bool, term: UInt64, waiting: @autoclosure () -> Int, at now: Instant
+    ) {
+        guard let place = watches.firstIndex(where: { $0.number == number }) else { return }
+        let (id, before) = (watches[place].id, watches[place].leader)
+        watches[place].leader = name
+        if let name {
+            guard isSelf else { return }
+            note(
+                ClusterTimeline.Event(
+                    at: now.milliseconds, kind: .leaderElected, node: name, vhost: id.vhost, queue: id.name,
+                    term: Int(clamping: term)))
+        } else if let before {
+            note(
+                ClusterTimeline.Event(
+                    at: now.milliseconds, kind: .leaderLost, node: before, vhost: id.vhost, queue: id.name),
+                waiting: waiting())
+        }
+    }
+
+    /// The member of a quorum queue on another node has caught up.
+    func caughtUp(_ name: String, with number: UInt64, at now: Instant) {
+        guard let watch = watches.first(where: { $0.number == number }) else { return }
+        note(
+            ClusterTimeline.Event(
+                at: now.milliseconds, kind: .caughtUp, node: name, vhost: watch.id.vhost, queue: watch.id.name))
+    }
+
+    /// Adds an event to the timeline.
+    package func note(_ event: ClusterTimeline.Event) { note(event, waiting: 0) }
+
+    private func note(_ event: ClusterTimeline.Event, waiting: Int) {
+        if events.count == Self.maxEvents { events.removeFirst() }
+        events.append(TimelineReading.Seen(event: event, waitingPublishes: waiting))
+    }
+
+    // MARK: Reading
+
+    /// Watches these queues and no others; `node` knows which of them are declared.
+    package func watch(_ ids: [QueueID], in node: Node?) {
+        var kept: [Watch] = []
+        for id in ids.prefix(ClusterTimeline.watchedMax) {
+            var watch = watches.first { $0.id == id } ?? Watch(id: id)
+            watch.number = node?.topology.virtualHosts[id.vhost]?.queuesByName[id.name]?.id
+            watch.leader = watch.number.flatMap { node?.quorum.member($0)?.leader }.flatMap { node?.nodeName($0) }
+            kept.append(watch)
+        }
+        watches = kept
+        waiting = []
+        isWatching = !kept.isEmpty
+    }
+
+    /// The events from `start` to `now`, and the confirms of each watched queue in buckets over the same time.
+    package func reading(from start: Instant, to now: Instant) -> TimelineReading {
+        TimelineReading(
+            // No events after `now`: all nodes are read up to the same moment, so that what several nodes saw can be
+            // merged.
+            events: events.filter { $0.event.at >= start.milliseconds && $0.event.at <= now.milliseconds },
+            confirms: watches.map { ($0.id, $0.confirms.counts(from: start, to: now)) })
+    }
+}
+
+/// The events and confirms of a recorder over a span of time.
+package struct TimelineReading: Sendable {
+    /// An event that a node saw.
+    package struct Seen: Sendable {
+        package let event: ClusterTimeline.Event
+        /// Publishes of the node's clients that waited for the queue at that moment.
+        package let waitingPublishes: Int
+    }
+
+    /// The events, oldest first.
+    package let events: [Seen]
+    /// The confirms of each watched queue, by bucket.
+    package let confirms: [(queue: QueueID, counts: [Int])]
+
+    /// When the first bucket of a reading begins.
+    package static func start(from moment: Instant) -> Instant { ConfirmBuckets.start(of: moment) }
+}
+
+extension Instant {
+    /// Milliseconds, as a timeline has them.
+    package var milliseconds: Double { Double(nanoseconds) / 1_000_000 }
+}
+
+extension MetadataGroup {
+    /// Puts a change of the leader on the timeline.
+    func record(_ leader: MemberID?, term: UInt64) {
+        if leader?.node == configuration.node { node.report(.leadsMetadata) }
+        let name = leader.flatMap { member in
+            configuration.names.indices.contains(Int(member.node) - 1) ? configuration.names[Int(member.node) - 1] : nil
+        }
+        configuration.recorder?.metadataLeader(
+            name, isSelf: leader?.node == configuration.node, term: term, at: node.now)
+    }
+}
+
+extension Node {
+    /// Puts a change of a quorum queue's leader on the timeline.
+    func noteLeader(of member: QuorumMember) {
+        if member.replica.isLeader, let queue = quorum.queue(member.queue)?.queue {
+            report(.leadsQueue(name: queue.name, vhost: queue.virtualHost.name))
+        }
+        guard let recorder, recorder.isWatching else { return }
+        recorder.queueLeader(
+            of: member.queue, member.leader.map(nodeName), isSelf: member.leader == number,
+            term: member.replica.group.term, waiting: quorum.queue(member.queue)?.waitingPublishes ?? 0, at: now)
+    }
+
+    /// Puts the member of another node that has caught up on the timeline. Only the leader calls this.
+    func noteCaughtUp(_ peer: UInt32, of member: QuorumMember) {
+        guard let recorder, recorder.isWatching else { return }
+        recorder.caughtUp(nodeName(peer), with: member.queue, at: now)
+    }
+}

@@ -1,0 +1,227 @@
+internal import WarrenAMQP
+internal import WarrenBasics
+internal import WarrenJournal
+
+/// Progress of a long body that is sent in several ticks. Until it is sent the channel sends nothing else: no other
+/// frame may come between those of a content (AMQP 0-9-1 §4.2.6).
+struct BodyCursor {
+    /// Retained, so that an early acknowledgement does not free the record.
+    let record: RecordPosition
+    let shape: MessageRecord.Shape
+    var sent = 0
+    /// The next chunk is being read back.
+    var isFetching = false
+}
+
+/// Messages out: `basic.deliver`, `basic.get-ok`, `basic.return`.
+extension Channel {
+    /// Delivers a message that was just taken from the consumer's queue.
+    @inline(__always)
+    func deliver(_ entry: QueueEntry, from queue: Queue, to consumer: Consumer) {
+        let node: Node = node
+        lastDeliveryTag &+= 1
+        let isRedelivered = entry.isRedelivered
+        let bytes = UnsafeRawPointer(node.store.memory.bytes(of: entry.record))
+        let shape = MessageRecord.shape(of: bytes)
+
+        // One reservation for method frame, header frame and the frame of a body that fits into one.
+        let tagBytes = consumer.encodedTag.count
+        let keyBytes = MessageRecord.visibleKeyBytes(of: bytes, shape)
+        let methodBytes = tagBytes &+ keyBytes &+ (4 + 9)
+        let isOneFrame = shape.bodyBytes <= Int(connection.frameMax) - 8 && !shape.isChunked
+        let bodyFrameBytes = isOneFrame && shape.bodyBytes > 0 ? shape.bodyBytes &+ 8 : 0
+        var frames = connection.outbound.append(size: methodBytes &+ shape.headerBytes &+ bodyFrameBytes &+ (8 + 8))
+        beginFrame(&frames, .method, methodBytes)
+        frames.write(BasicDeliver.id.rawValue, .big)
+        // A tag has at least its length octet.
+        consumer.encodedTag.withUnsafeBytes { frames.write(from: $0.baseAddress.unsafelyUnwrapped, count: tagBytes) }
+        frames.write(lastDeliveryTag, .big)
+        frames.write(isRedelivered ? 1 as UInt8 : 0)
+        frames.write(from: bytes + shape.keyOffset, count: keyBytes)
+        frames.write(FrameEnd.octet)
+        beginFrame(&frames, .header, shape.headerBytes)
+        frames.write(from: bytes + shape.headerOffset, count: shape.headerBytes)
+        frames.write(FrameEnd.octet)
+        if bodyFrameBytes > 0 {
+            beginFrame(&frames, .body, shape.bodyBytes)
+            frames.write(from: bytes + shape.bodyOffset, count: shape.bodyBytes)
+            frames.write(FrameEnd.octet)
+        } else if shape.bodyBytes > 0 {
+            sendBody(entry.record, shape)
+        }
+        guard phase == .open else { return queue.requeue(entry) }
+        node.noteDirty(connection)
+        delivered(entry, from: queue, to: consumer, isAutomaticAck: consumer.isAutomaticAck, in: node)
+    }
+
+    /// Delivers a message of a node that is gone, even without room: no node would deliver it later. Only a long body that
+    /// is going out comes first (AMQP 0-9-1 §4.2.6).
+    func deliverLast(_ entry: QueueEntry, to consumer: Consumer) {
+        guard sending == nil else { return lastDeliveries.append((entry, consumer, consumer.queue)) }
+        deliver(entry, from: consumer.queue, to: consumer)
+    }
+
+    @inline(__always)
+    private func beginFrame(_ frames: inout ByteWriter, _ type: FrameType, _ payloadBytes: Int) {
+        frames.write(type.rawValue)
+        frames.write(number, .big)
+        frames.write(UInt32(truncatingIfNeeded: payloadBytes), .big)
+    }
+
+    /// Books a delivery: settled at once with automatic acks, else held until the client settles it.
+    @inline(__always)
+    private func delivered(
+        _ entry: QueueEntry, from queue: Queue, to consumer: Consumer?, isAutomaticAck: Bool, in node: Node
+    ) {
+        if node.topology.isTracing { node.firehose.delivered(entry, from: queue, on: self) }
+        if entry.isRedelivered {
+            queue.counters.redeliver &+= 1
+            node.statistics.messages.redeliver &+= 1
+            counters.redeliver &+= 1
+        }
+        if isAutomaticAck {
+            if consumer != nil {
+                node.statistics.messages.deliverNoAck &+= 1
+                counters.deliverNoAck &+= 1
+            }
+            node.acknowledge(entry, of: queue)
+            return
+        }
+        if !entry.isRelayed {
+            queue.unackedCount &+= 1
+            queue.unackedBytes &+= Int(entry.bodyBytes)
+            queue.unackedPersistentBytes &+= entry.persistentBytes
+        } else {
+            queue.relayedUnacked &+= 1
+        }
+        if let consumer {
+            node.statistics.messages.deliver &+= 1
+            counters.deliver &+= 1
+            consumer.unacked &+= 1
+            // The home of a relayed delivery applies the channel-wide prefetch to it.
+            if entry.relay == nil { channelUnacked &+= 1 }
+        }
+        node.noteDelivered(entry, of: queue)
+        var held = node.store.entryToHold(entry)
+        held.flags |= queue.termFlag
+        unacked.append(
+            UnackedDelivery(
+                tag: lastDeliveryTag, entry: held, queue: Unmanaged.passUnretained(queue),
+                consumer: consumer.map { Unmanaged.passUnretained($0) },
+                deliveredAt: UInt32(truncatingIfNeeded: node.now.nanoseconds / 1_000_000_000)))
+    }
+
+    /// Answers `basic.get` with a message.
+    func sendGetOK(_ entry: QueueEntry, from queue: Queue, noAck: Bool) {
+        if isMuted { return queue.putBack(entry) }
+        lastDeliveryTag &+= 1
+        let bytes = UnsafeRawPointer(node.store.memory.bytes(of: entry.record))
+        let shape = MessageRecord.shape(of: bytes)
+        let keyBytes = MessageRecord.visibleKeyBytes(of: bytes, shape)
+        connection.outbound.writeFrame(.method, channel: number) { writer in
+            writer.write(BasicGetOK.id.rawValue)
+            writer.write(lastDeliveryTag)
+            writer.write(entry.isRedelivered ? 1 as UInt8 : 0)
+            writer.write(UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: keyBytes))
+            writer.write(UInt32(clamping: queue.readyCount))
+        }
+        sendContent(entry.record, bytes, shape)
+        if noAck {
+            queue.counters.getNoAck &+= 1
+            node.statistics.messages.getNoAck &+= 1
+            counters.getNoAck &+= 1
+        } else {
+            queue.counters.get &+= 1
+            node.statistics.messages.get &+= 1
+            counters.get &+= 1
+        }
+        // The queue may have been deleted while a long body delayed the answer.
+        if queue.isDeleted, !noAck { node.topology.keepUntilSettled(queue) }
+        delivered(entry, from: queue, to: nil, isAutomaticAck: noAck, in: node)
+    }
+
+    /// Gives an unroutable mandatory message back (AMQP 0-9-1 §1.8.3.8; 312 NO_ROUTE).
+    func sendReturn(_ record: RecordPosition) {
+        if isMuted { return }
+        let bytes = UnsafeRawPointer(node.store.memory.bytes(of: record))
+        let shape = MessageRecord.shape(of: bytes)
+        let keyBytes = MessageRecord.visibleKeyBytes(of: bytes, shape)
+        connection.outbound.writeFrame(.method, channel: number) { writer in
+            writer.write(BasicReturn.id.rawValue)
+            writer.write(ReplyCode.noRoute.rawValue)
+            writer.writeShortString(ReplyCode.noRoute.name)
+            writer.write(UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: keyBytes))
+        }
+        sendContent(record, bytes, shape)
+    }
+
+    private func sendContent(_ record: RecordPosition, _ bytes: UnsafeRawPointer, _ shape: MessageRecord.Shape) {
+        connection.outbound.writeFrame(.header, channel: number) { writer in
+            writer.write(UnsafeRawBufferPointer(start: bytes + shape.headerOffset, count: shape.headerBytes))
+        }
+        sendBody(record, shape)
+        node.noteDirty(connection)
+    }
+
+    /// Sends a body that does not fit beside its method: at once as far as there is room, the rest in later ticks. Also
+    /// after an empty body the channel goes on only when there is room: otherwise a client that reads nothing could fill
+    /// the memory with answers.
+    private func sendBody(_ record: RecordPosition, _ shape: MessageRecord.Shape) {
+        node.store.memory.retain(record)
+        sending = BodyCursor(record: record, shape: shape)
+        connection.sendingBodies.append(self)
+        continueBody()
+        if sending == nil { connection.sendingBodies.removeAll { $0 === self } }
+    }
+
+    private func chunkIsThere() {
+        // Also while the channel closes: the client hears of that behind the body.
+        guard phase != .ended, sending != nil else { return }
+        sending?.isFetching = false
+        node.noteDirty(connection)
+    }
+
+    /// Writes body frames while there is room; returns whether the body is all written.
+    @discardableResult
+    func continueBody() -> Bool {
+        guard var cursor = sending else { return true }
+        let bytes = UnsafeRawPointer(node.store.memory.bytes(of: cursor.record))
+        let largest = Int(connection.frameMax) - 8
+        while cursor.sent < cursor.shape.bodyBytes, connection.hasRoom {
+            var count = min(largest, cursor.shape.bodyBytes - cursor.sent)
+            let source: UnsafeRawPointer
+            if cursor.shape.isChunked {
+                let offset = cursor.sent % Limits.chunkBytes
+                let index = cursor.sent / Limits.chunkBytes
+                if offset == 0, index > 0, node.store.isEvicting {
+                    node.store.bodies.evictChunk(index - 1, of: cursor.record, cursor.shape)
+                }
+                guard !cursor.isFetching,
+                    let chunk = node.store.bodies.chunkMemory(
+                        index, of: cursor.record, cursor.shape, ready: { [self] _ in chunkIsThere() })
+                else {
+                    cursor.isFetching = true
+                    break
+                }
+                count = min(count, Limits.chunkBytes - offset)
+                source = UnsafeRawPointer(node.store.memory.bytes(of: chunk)) + offset
+            } else {
+                source = bytes + cursor.shape.bodyOffset + cursor.sent
+            }
+            connection.outbound.writeFrame(.body, channel: number) { writer in
+                writer.write(UnsafeRawBufferPointer(start: source, count: count))
+            }
+            cursor.sent += count
+        }
+        // If the disk failed at once, the channel has ended.
+        guard sending != nil else { return true }
+        let isDone = cursor.sent == cursor.shape.bodyBytes && connection.hasRoom
+        if isDone {
+            sending = nil
+            node.store.release(cursor.record)
+        } else {
+            sending = cursor
+        }
+        return isDone
+    }
+}

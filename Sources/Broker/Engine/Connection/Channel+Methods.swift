@@ -1,0 +1,330 @@
+internal import WarrenAMQP
+internal import WarrenBasics
+
+/// Handling methods, and replying to them.
+extension Channel {
+    func receiveMethod(
+        _ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer
+    ) throws(ProtocolException) -> Int? {
+        guard assembly == nil else {
+            throw ProtocolException(
+                .unexpectedFrame,
+                assembly?.header == nil
+                    ? "expected content header for class 60, got non content header frame instead"
+                    : "expected content body, got non content body frame instead")
+        }
+        guard let id = MethodID(payload: frame.payload) else {
+            throw ProtocolException(.syntaxError, "method frame without a method")
+        }
+        let previous = currentMethod
+        currentMethod = id
+        connection.noteMethod(isPublish: id == BasicPublish.id, on: number)
+        switch id {
+        case BasicPublish.id:
+            return try receivePublish(frame, rest)
+        case BasicAck.id:
+            try receiveAck(frame.payload)
+        case RelayPublish.id where connection.isRelay:
+            return try receiveRelayPublish(frame, rest)
+        case RelayMark.id where connection.isRelay:
+            try receiveRelayMark(frame.payload)
+        default:
+            try receive(connection.decode(frame.payload).withoutLineFeeds, after: previous)
+        }
+        return frame.byteCount
+    }
+
+    @inline(__always)
+    private func receiveAck(_ payload: UnsafeRawBufferPointer) throws(ProtocolException) {
+        var arguments = ByteReader(payload, at: MemoryLayout<MethodID>.size)
+        guard let tag = arguments.uint64(.big), let bits = arguments.uint8(), arguments.remaining == 0 else {
+            throw ProtocolException(.frameError, "basic.ack with arguments that cannot be read")
+        }
+        try settle(tag, multiple: bits & 1 != 0, .ack)
+    }
+
+    private func receive(_ method: Method, after previous: MethodID?) throws(ProtocolException) {
+        switch method {
+        case .channelOpen:
+            throw ProtocolException(.channelError, "second 'channel.open' seen")
+        case .channelClose:
+            end()
+            connection.send(ChannelCloseOK(), on: number)
+            connection.forget(self)
+        case .channelFlow(let flow):
+            guard flow.active else { throw .notImplemented("active=false") }
+            connection.send(ChannelFlowOK(active: true), on: number)
+        case .exchangeDeclare(let declare):
+            try receive(declare)
+        case .exchangeDelete(let delete):
+            try checkNotDefault(delete.exchange)
+            try checkNotSystem(delete.exchange)
+            ask(.deleteExchange(name: delete.exchange, ifUnused: delete.ifUnused), for: method, noWait: delete.noWait)
+        case .queueDeclare(let declare):
+            try receive(declare)
+        case .exchangeBind(let bind):
+            try checkNotDefault(bind.source)
+            try checkNotDefault(bind.destination)
+            let binding = Binding(
+                destination: .exchange(bind.destination), routingKey: Array(bind.routingKey.utf8),
+                arguments: bind.arguments)
+            ask(.bind(exchange: bind.source, binding), for: method, noWait: bind.noWait)
+        case .exchangeUnbind(let unbind):
+            try checkNotDefault(unbind.source)
+            try checkNotDefault(unbind.destination)
+            let binding = Binding(
+                destination: .exchange(unbind.destination), routingKey: Array(unbind.routingKey.utf8),
+                arguments: unbind.arguments)
+            ask(.unbind(exchange: unbind.source, binding), for: method, noWait: unbind.noWait)
+        case .queueBind(let bind):
+            try checkNotDefault(bind.exchange)
+            let binding = try binding(of: bind.queue, bind.routingKey, bind.arguments)
+            ask(.bind(exchange: bind.exchange, binding), for: method, noWait: bind.noWait)
+        case .queueUnbind(let unbind):
+            try checkNotDefault(unbind.exchange)
+            let binding = try binding(of: unbind.queue, unbind.routingKey, unbind.arguments)
+            ask(.unbind(exchange: unbind.exchange, binding), for: method, noWait: false)
+        case .queuePurge(let purge):
+            ask(.purgeQueue(name: try named(purge.queue)), for: method, noWait: purge.noWait)
+        case .queueDelete(let delete):
+            ask(
+                .deleteQueue(
+                    name: try named(delete.queue), ifUnused: delete.ifUnused, ifEmpty: delete.ifEmpty),
+                for: method, noWait: delete.noWait)
+        case .basicQos(let qos):
+            try receive(qos)
+        case .basicConsume(let consume):
+            try receive(consume)
+        case .basicCancel(let cancel):
+            receive(cancel, isAfterPublish: previous == BasicPublish.id)
+        case .basicGet(let get):
+            ask(.get(queue: try named(get.queue), noAck: get.noAck), for: method, noWait: false)
+        case .basicNack(let nack):
+            try settle(nack.deliveryTag, multiple: nack.multiple, nack.requeue ? .requeue : .discard)
+        case .basicReject(let reject):
+            try settle(reject.deliveryTag, multiple: false, reject.requeue ? .requeue : .discard)
+        case .basicRecover(let recover):
+            guard recover.requeue else { throw .notImplemented("requeue=false") }
+            settleAll(upTo: lastDeliveryTag, .requeue, recovering: .answered)
+        case .basicRecoverAsync(let recover):
+            guard recover.requeue else { throw .notImplemented("requeue=false") }
+            settleAll(upTo: lastDeliveryTag, .requeue, recovering: .silent)
+        case .confirmSelect(let select):
+            guard transaction == nil else {
+                throw ProtocolException(.preconditionFailed, "cannot switch from tx to confirm mode")
+            }
+            isConfirming = true
+            if !select.noWait { connection.send(ConfirmSelectOK(), on: number) }
+        case .txSelect:
+            guard !isConfirming else {
+                throw ProtocolException(.preconditionFailed, "cannot switch from confirm to tx mode")
+            }
+            if transaction == nil {
+                transaction = Transaction()
+                // Its channels on other nodes must commit too: the answer to a commit waits for them.
+                for relay in connection.sortedRelays where relay.known(reference) != nil {
+                    _ = relay.channel(for: self)
+                }
+            }
+            connection.send(TxSelectOK(), on: number)
+        case .txCommit:
+            try endTransaction(isCommit: true)
+        case .txRollback:
+            try endTransaction(isCommit: false)
+        default:
+            throw ProtocolException(.commandInvalid, "unexpected method \(method.id.name) on a channel")
+        }
+    }
+
+    private func receive(_ declare: ExchangeDeclare) throws(ProtocolException) {
+        try checkNotDefault(declare.exchange)
+        if !declare.passive, connection.virtualHost.exchanges[declare.exchange] == nil {
+            try checkNotReserved(declare.exchange, "exchange")
+        }
+        let flags = ExchangeFlags(
+            isDurable: declare.durable, isAutoDelete: declare.autoDelete, isInternal: declare.internal,
+            arguments: declare.arguments)
+        ask(
+            .declareExchange(
+                name: declare.exchange, type: declare.type, settings: flags, passive: declare.passive),
+            for: .exchangeDeclare(declare), noWait: declare.noWait)
+    }
+
+    private func receive(_ declare: QueueDeclare) throws(ProtocolException) {
+        var name = declare.queue
+        if !declare.passive {
+            if connection.virtualHost.queuesByName[name] == nil, !name.hasPrefix(DirectReplyTo.name) {
+                try checkNotReserved(name, "queue")
+            }
+            if name.isEmpty { name = node.uniqueName(prefix: "amq.gen-") }
+        }
+        let settings = QueueDefinition(
+            isDurable: declare.durable, isAutoDelete: declare.autoDelete,
+            exclusiveOwner: declare.exclusive ? connection.id : nil, arguments: declare.arguments)
+        ask(
+            .declareQueue(
+                name: name, settings: settings, passive: declare.passive),
+            for: .queueDeclare(declare), noWait: declare.noWait)
+    }
+
+    private func receive(_ qos: BasicQos) throws(ProtocolException) {
+        if qos.prefetchSize != 0 { throw .notImplemented("prefetch_size!=0 (\(qos.prefetchSize))") }
+        if qos.global {
+            limitChannel(to: Int(qos.prefetchCount))
+        } else {
+            prefetch = Int(qos.prefetchCount)
+            // As in RabbitMQ 3.10, this lifts the channel's limit. A relay sends it for each consumer, and means only that.
+            if channelPrefetch > 0, !connection.isRelay { limitChannel(to: 0) }
+        }
+        connection.send(BasicQosOK(), on: number)
+    }
+
+    private func receive(_ consume: BasicConsume) throws(ProtocolException) {
+        if !consume.consumerTag.isEmpty, let known = consumer(consume.consumerTag) {
+            guard known.queue.isDeleted else {
+                throw ProtocolException(.notAllowed, "attempt to reuse consumer tag '\(consume.consumerTag)'")
+            }
+            // The client knows that the queue is deleted, before the consumer is told.
+            queueDeleted(under: known)
+        }
+        let queue = try named(consume.queue)
+        var consume = consume
+        if consume.consumerTag.isEmpty { consume.consumerTag = node.uniqueName(prefix: "amq.ctag-") }
+        guard queue != DirectReplyTo.name else { return try consumeReplies(consume) }
+        ask(
+            .consume(queue: queue, consume, prefetch: prefetch), for: .basicConsume(consume),
+            noWait: consume.noWait)
+    }
+
+    private func receive(_ cancel: BasicCancel, isAfterPublish: Bool) {
+        if let consumer = consumer(cancel.consumerTag) {
+            if consumer.queue.relayed?.cancel(consumer) == true {
+                // Deliveries on their way must reach the client before the answer.
+                waiting = .request(.basicCancel(cancel), noWait: cancel.noWait)
+                return
+            }
+            if isAfterPublish, consumer.isInRotation, consumer.queue.classic?.isScheduled == true {
+                // The message may be for this consumer.
+                return ask(.cancel(queue: consumer.queue.name), for: .basicCancel(cancel), noWait: cancel.noWait)
+            }
+            stop(consumer)
+        }
+        if !cancel.noWait { connection.send(BasicCancelOK(consumerTag: cancel.consumerTag), on: number) }
+    }
+
+    /// Tells the client that its consumer ended with its queue (RabbitMQ, "Consumer Cancel Notification").
+    func queueDeleted(under consumer: Consumer) {
+        let hasStarted = self.consumer(consumer.tag) === consumer
+        stop(consumer)
+        // Otherwise a long body delays `basic.consume-ok`, and the notice follows that.
+        if hasStarted { noteEnd(of: consumer) }
+    }
+
+    private func noteEnd(of consumer: Consumer) {
+        guard connection.hasCapability("consumer_cancel_notify") else { return }
+        cancelNotices.append(consumer.tag)
+        sendCancelNotices()
+    }
+
+    /// Sends `basic.cancel` for consumers whose queues were deleted, unless a long body is going out: no other frame of
+    /// the channel may come between those of a content (AMQP 0-9-1 §4.2.6).
+    func sendCancelNotices() {
+        guard sending == nil else { return }
+        for tag in cancelNotices { connection.send(BasicCancel(consumerTag: tag, noWait: true), on: number) }
+        cancelNotices.removeAll()
+    }
+
+    // MARK: Replies
+
+    func reply(to method: Method, _ answer: Answer, noWait: Bool) {
+        switch (method, answer) {
+        case (.queueDeclare, .declared(let queue, let messages, let consumers)):
+            currentQueue = queue
+            if !noWait {
+                connection.send(
+                    QueueDeclareOK(
+                        queue: queue, messageCount: UInt32(clamping: messages),
+                        consumerCount: UInt32(clamping: consumers)),
+                    on: number)
+            }
+        case (.basicConsume, .consuming(_, let queue)) where queue.isDeleted:
+            // The queue was deleted while a long body delayed the answer.
+            fail(.noQueue(queue.name, queue.virtualHost.name))
+        case (.basicConsume, .consuming(let consumer, _)) where consumer.isCancelled:
+            // The consumer ended while a long body delayed the answer.
+            if !noWait { connection.send(BasicConsumeOK(consumerTag: consumer.tag), on: number) }
+            noteEnd(of: consumer)
+        case (.basicConsume, .consuming(let consumer, _)):
+            add(consumer)
+            if !noWait { connection.send(BasicConsumeOK(consumerTag: consumer.tag), on: number) }
+            consumer.queue.add(consumer)
+            consumer.queue.accepted(consumer)
+        case (.basicGet(let get), .got(let entry, let queue)):
+            sendGetOK(entry, from: queue, noAck: get.noAck)
+        case (.basicGet, .empty):
+            node.statistics.messages.getEmpty &+= 1
+            counters.getEmpty &+= 1
+            connection.send(BasicGetEmpty(), on: number)
+        case (.basicCancel(let cancel), _):
+            if let consumer = consumer(cancel.consumerTag) { stop(consumer) }
+            if !noWait { connection.send(BasicCancelOK(consumerTag: cancel.consumerTag), on: number) }
+        case (_, .moved):
+            var tag = ""
+            if case .basicConsume(let consume) = method { tag = consume.consumerTag }
+            connection.send(RelayMoved(consumerTag: tag), on: number)
+        case (_, _) where noWait:
+            break
+        case (.exchangeDeclare, _): connection.send(ExchangeDeclareOK(), on: number)
+        case (.exchangeDelete, _): connection.send(ExchangeDeleteOK(), on: number)
+        case (.exchangeBind, _): connection.send(ExchangeBindOK(), on: number)
+        case (.exchangeUnbind, _): connection.send(ExchangeUnbindOK(), on: number)
+        case (.queueBind, _): connection.send(QueueBindOK(), on: number)
+        case (.queueUnbind, _): connection.send(QueueUnbindOK(), on: number)
+        case (.queuePurge, .removed(let count)):
+            connection.send(QueuePurgeOK(messageCount: UInt32(clamping: count)), on: number)
+        case (.queueDelete, .removed(let count)):
+            connection.send(QueueDeleteOK(messageCount: UInt32(clamping: count)), on: number)
+        default:
+            assertionFailure("no reply for \(method.id.name)")
+        }
+    }
+
+    // MARK: Names
+
+    /// The queue that a method means: an empty name stands for the last one declared on the channel.
+    private func named(_ queue: String) throws(ProtocolException) -> String {
+        guard queue.isEmpty else { return queue }
+        guard !currentQueue.isEmpty else { throw ProtocolException(.notFound, "no previously declared queue") }
+        return currentQueue
+    }
+
+    /// The binding that `queue.bind` and `queue.unbind` mean: with neither a queue nor a routing key named, the
+    /// queue's name is the key (AMQP 0-9-1, `queue.bind`).
+    private func binding(
+        of queue: String, _ key: String, _ arguments: FieldTable
+    ) throws(ProtocolException) -> Binding {
+        let name = try named(queue)
+        return Binding(
+            destination: .queue(name), routingKey: Array(key.isEmpty && queue.isEmpty ? name.utf8 : key.utf8),
+            arguments: arguments)
+    }
+
+    private func checkNotDefault(_ exchange: String) throws(ProtocolException) {
+        if exchange.isEmpty { throw .defaultExchange }
+    }
+
+    private func checkNotSystem(_ exchange: String) throws(ProtocolException) {
+        if exchange.hasPrefix("amq.") {
+            throw ProtocolException(
+                .accessRefused,
+                "deletion of system exchange '\(exchange)' in vhost '\(connection.virtualHost.name)' not allowed")
+        }
+    }
+
+    private func checkNotReserved(_ name: String, _ kind: String) throws(ProtocolException) {
+        if name.hasPrefix("amq.") {
+            throw ProtocolException(
+                .accessRefused, "\(kind) name '\(name)' contains reserved prefix 'amq.*'")
+        }
+    }
+}

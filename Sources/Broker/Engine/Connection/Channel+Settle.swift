@@ -1,0 +1,134 @@
+internal import WarrenAMQP
+
+/// What a client decides about a delivery.
+enum Settlement {
+    case ack
+    /// Back to its place in the queue.
+    case requeue
+    /// Dropped without having been processed, and dead-lettered if the queue has a dead-letter exchange.
+    case discard
+}
+
+/// `basic.ack`, `basic.nack`, `basic.reject` (AMQP 0-9-1 §1.8.3.13–14; RabbitMQ, "Negative Acknowledgements").
+extension Channel {
+    /// Settles one delivery, or with `multiple` all up to `tag`, where 0 means all. In a transaction the settlement
+    /// waits for the commit.
+    func settle(_ tag: UInt64, multiple: Bool, _ settlement: Settlement) throws(ProtocolException) {
+        if multiple {
+            guard tag == 0 || unacked.contains(tag) else { throw .unknownDeliveryTag(tag) }
+            settleAll(upTo: tag == 0 ? lastDeliveryTag : tag, settlement)
+        } else if transaction == nil {
+            guard let delivery = unacked.settle(tag) else { throw .unknownDeliveryTag(tag) }
+            apply(settlement, to: delivery)
+        } else {
+            guard let delivery = unacked.suspend(tag) else { throw .unknownDeliveryTag(tag) }
+            transaction?.settlements.append((delivery, settlement))
+        }
+    }
+
+    /// Whether `settleAll` serves a `basic.recover`, which is not part of a transaction, and whether that is answered.
+    enum Recovery {
+        case none, answered, silent
+    }
+
+    /// Settles in slices: a client may hold millions, and no tick may take that long.
+    func settleAll(upTo limit: UInt64, _ settlement: Settlement, recovering: Recovery = .none) {
+        waiting = nil
+        for _ in 0..<node.slice(Limits.sliceEntries) {
+            if settlement == .discard, node.deadLetters.isTickFull { break }
+            guard let tag = unacked.firstHeld(upTo: limit) else {
+                if recovering == .answered { conclude(.recoverOK) }
+                return
+            }
+            if transaction != nil, recovering == .none {
+                if let delivery = unacked.suspend(tag) { transaction?.settlements.append((delivery, settlement)) }
+            } else if let delivery = unacked.settle(tag) {
+                apply(settlement, to: delivery)
+            }
+        }
+        waiting = .settling(upTo: limit, settlement, recovering)
+        // If the channel ends before the next slice, the rest is settled without it.
+        if transaction == nil, recovering == .none { unacked.decided = (limit, settlement) }
+        node.later(.settle(reference))
+    }
+
+    /// The next slice of `settleAll`.
+    func continueSettling() {
+        guard case .settling(let limit, let settlement, let recovering)? = waiting else { return }
+        unacked.decided = nil
+        settleAll(upTo: limit, settlement, recovering: recovering)
+        if waiting == nil { replay() }
+    }
+
+    /// A settlement had no effect, because the queue's leader was lost or has changed: the message is back in the
+    /// queue, or gone. Only a commit must report that, and not for a message that should go back anyway.
+    private func noteLost(_ settlement: Settlement) {
+        if settlement != .requeue, case .ending(let end)? = waiting { end.noteIncomplete() }
+    }
+
+    func apply(_ settlement: Settlement, to delivery: UnackedDelivery) {
+        if !delivery.queue.takeUnretainedValue().forward(settlement, of: delivery, on: self) { noteLost(settlement) }
+        conclude(settlement, of: delivery)
+    }
+
+    /// Updates credit and counters after a settlement. The delivery's queue knows of it, or will.
+    func conclude(_ settlement: Settlement, of delivery: UnackedDelivery) {
+        let queue = delivery.queue.takeUnretainedValue()
+        if let consumer = delivery.consumer?.takeUnretainedValue() {
+            let hadCredit = consumer.hasCredit(on: self)
+            consumer.unacked -= 1
+            if delivery.entry.relay == nil {
+                channelUnacked -= 1
+                if channelPrefetch > 0, channelUnacked == channelPrefetch - 1 { resumeConsumers() }
+            }
+            if consumer.isCancelled {
+                if consumer.unacked == 0 {
+                    cancelledConsumers.remove(consumer)
+                    queue.quorum?.end(consumer.subscription)
+                }
+            } else if !hadCredit {
+                queue.resume(consumer)
+            }
+        }
+        if settlement == .ack {
+            queue.counters.ack &+= 1
+            node.statistics.messages.ack &+= 1
+            counters.ack &+= 1
+        }
+        node.settle(delivery.entry, of: queue, settlement)
+    }
+
+    /// Closes the channel if its oldest delivery has waited too long (RabbitMQ, "Consumers": delivery acknowledgement
+    /// timeout).
+    func checkDeliveryAcks(timeout milliseconds: UInt64) {
+        guard phase == .open, let oldest = unacked.oldest else { return }
+        let age = UInt32(truncatingIfNeeded: node.now.nanoseconds / 1_000_000_000) &- oldest.deliveredAt
+        guard UInt64(age) * 1000 > milliseconds else { return }
+        currentMethod = nil
+        fail(
+            ProtocolException(
+                .preconditionFailed,
+                "delivery acknowledgement on channel \(number) timed out. Timeout value used: \(milliseconds) ms. This "
+                    + "timeout value can be configured, see consumers doc guide to learn more"))
+    }
+
+    // MARK: Channel-wide prefetch
+
+    /// Limits what all consumers of the channel may hold together; 0 lifts the limit (RabbitMQ, "Consumer Prefetch").
+    func limitChannel(to count: Int) {
+        channelPrefetch = count
+        for relay in connection.sortedRelays {
+            if let inner = relay.known(reference) { relay.limit(inner, to: count) }
+        }
+        resumeConsumers()
+    }
+
+    /// Whether the channel-wide limit lets a consumer hold another delivery.
+    @inline(__always)
+    var hasChannelCredit: Bool { channelPrefetch == 0 || channelUnacked < channelPrefetch }
+
+    /// The consumer that has waited longest comes first: otherwise the same one would use up the credit every time.
+    private func resumeConsumers() {
+        for consumer in consumers.all.sorted(by: { $0.lastTag < $1.lastTag }) { consumer.queue.resume(consumer) }
+    }
+}

@@ -1,0 +1,486 @@
+internal import DequeModule
+internal import WarrenAMQP
+internal import WarrenJournal
+
+/// One channel of a connection: its requests, unfinished publishes and unacknowledged deliveries.
+///
+/// A channel that waits for an answer — from the topology, from a queue, or for room to send a long body — is
+/// suspended: its later frames are held back in order while other channels go on.
+final class Channel {
+    let number: UInt16
+    /// Distinguishes the channel from earlier ones with the same number.
+    let opening: UInt64
+    /// Strong, because an unowned reference costs two atomic operations with each use. The connection lets go of its
+    /// channels when it closes, or when the node ends.
+    let connection: Connection
+    /// Unowned: the node outlives everything it owns.
+    unowned(unsafe) let node: Node
+
+    @exclusivity(unchecked) private(set) var phase = Phase.open
+    @exclusivity(unchecked) var waiting: Waiting?
+    /// Bind methods that are carried out and whose answers wait for the disk. The client may send more of them.
+    @exclusivity(unchecked) private var unanswered = Deque<Method>()
+    /// Answers that came while a long body was going out.
+    private var heldAnswers = Deque<Answer>()
+    @exclusivity(unchecked) private var held = WireWriter(capacity: 64)
+    @exclusivity(unchecked) private var heldUsed = 0
+    private var isReplaying = false
+
+    /// Prefetch limit of each consumer started from now on; 0 means no limit.
+    var prefetch = 0
+    /// Prefetch limit of all consumers together; 0 means no limit.
+    var channelPrefetch = 0
+    /// Unacknowledged deliveries of all consumers together, without those of other nodes: each node applies
+    /// `channelPrefetch` to its own queues.
+    @exclusivity(unchecked) var channelUnacked = 0
+    @exclusivity(unchecked) var unacked = Unacked()
+    @exclusivity(unchecked) var lastDeliveryTag: UInt64 = 0
+    /// In the order in which they were started.
+    private(set) var consumers = SlotList<Consumer>(\.channelPosition)
+    private var consumersByTag = NameTable<Consumer>()
+    /// Cancelled consumers that still have unacknowledged deliveries.
+    var cancelledConsumers = SlotList<Consumer>(\.channelPosition)
+    /// Set while it consumes direct replies.
+    var replyQueue: Queue?
+    /// The queue that an empty queue name means (AMQP 0-9-1, `queue.bind`: "the last declared queue on the channel").
+    var currentQueue = ""
+
+    @exclusivity(unchecked) var counters = MessageCounters()
+    var samples = CounterSamples(MessageCounters())
+
+    @exclusivity(unchecked) var isConfirming = false
+    /// The channel's number in `Node.publishers`; 0 until one of its messages waits for the disk.
+    @exclusivity(unchecked) var publisher: UInt64 = 0
+    /// The open transaction; nil unless the channel is in transaction mode.
+    @exclusivity(unchecked) var transaction: Transaction?
+    /// The answer to a method of several ticks that ended while a long body was going out.
+    private var owed: LateReply?
+    /// A commit that waits until the long body of a returned message has gone out.
+    var heldEnd: TransactionEnd?
+    /// Why the channel was closed. The client is told when a long body has gone out.
+    private var heldClose: ChannelClose?
+    @exclusivity(unchecked) var confirms = Confirms()
+    @exclusivity(unchecked) var hasConfirmsToSay = false
+    @exclusivity(unchecked) var assembly: PublishAssembly?
+    @exclusivity(unchecked) var lastRoute: Route?
+    @exclusivity(unchecked) var sending: BodyCursor?
+    /// Deliveries that came from a node which is gone, while a long body was going out. Their queues may be deleted before
+    /// they are sent, so they are kept here.
+    var lastDeliveries: [(entry: QueueEntry, consumer: Consumer, queue: Queue)] = []
+    /// Consumers to cancel, because their queues were deleted while a long body was going out.
+    var cancelNotices: [String] = []
+    @exclusivity(unchecked) var currentMethod: MethodID?
+
+    enum Phase {
+        case open
+        /// `channel.close` was sent; frames are dropped until it is answered (AMQP 0-9-1 §1.5.2.5).
+        case closing
+        case ended
+    }
+
+    /// Why the channel is suspended, and what to send when it goes on.
+    enum Waiting {
+        case request(Method, noWait: Bool)
+        case settling(upTo: UInt64, Settlement, Recovery)
+        case ending(TransactionEnd)
+    }
+
+    /// Answers to methods that take several ticks.
+    enum LateReply {
+        case recoverOK, commitOK, rollbackOK
+    }
+
+    init(number: UInt16, opening: UInt64, connection: Connection) {
+        self.number = number
+        self.opening = opening
+        self.connection = connection
+        node = connection.node
+    }
+
+    var reference: ChannelReference {
+        ChannelReference(connection: connection.id, number: number, opening: opening)
+    }
+
+    /// Memory that the channel uses, without the messages themselves.
+    var residentBytes: Int {
+        unacked.residentBytes + held.count + (transaction?.residentBytes ?? 0)
+    }
+
+    var isSuspended: Bool { waiting != nil || sending != nil }
+
+    /// Whether a delivery may be written now.
+    @inline(__always)
+    var canTakeDelivery: Bool {
+        sending == nil && phase == .open && connection.hasRoom && !connection.isCloseAsked
+    }
+
+    /// The same for a queue that delivers before the classic queues of this node, and must leave these some room.
+    func canTakeDelivery(below bytes: Int) -> Bool { connection.outbound.count < bytes && canTakeDelivery }
+
+    /// Whether the channel sends nothing more: its last content was cut off because the client closes.
+    private(set) var isMuted = false
+
+    /// Whether it waits for an answer or holds frames back.
+    var isBusy: Bool { phase == .open && isAwaitingAnswer || holdsFrames }
+
+    /// Whether it has frames that it must still handle.
+    var holdsFrames: Bool { phase == .open && heldUsed < held.count }
+
+    /// Whether an answer is to come.
+    var isAwaitingAnswer: Bool { waiting != nil || !unanswered.isEmpty }
+
+    /// The client wants to close: cuts off a long body, and handles the frames that were held back.
+    func hurry() {
+        if let sending {
+            // The content stays unfinished: no other frame may follow it on this channel (AMQP 0-9-1 §4.2.6).
+            isMuted = true
+            node.store.release(sending.record)
+            self.sending = nil
+            connection.sendingBodies.removeAll { $0 === self }
+            bodySent()
+        } else if waiting == nil {
+            replay()
+        }
+    }
+
+    // MARK: Frames in
+
+    /// Handles one frame; `rest` begins with it and may hold more. Returns how many bytes of `rest` were used, or nil
+    /// when the frame must be offered again later. Throws what closes the connection.
+    func receive(_ frame: ParsedFrame, rest: UnsafeRawBufferPointer) throws(ProtocolException) -> Int? {
+        if !mayHandle(frame) || heldUsed < held.count { return hold(frame, rest) }
+        return try handle(frame, rest)
+    }
+
+    private func mayHandle(_ frame: ParsedFrame) -> Bool {
+        guard !isSuspended else { return false }
+        guard !unanswered.isEmpty, phase == .open else { return true }
+        guard frame.type == .method, let id = MethodID(payload: frame.payload) else { return false }
+        return id == QueueBind.id || id == ExchangeBind.id
+    }
+
+    private func handle(_ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer) throws(ProtocolException) -> Int? {
+        guard phase == .open else {
+            try receiveWhileClosing(frame)
+            return frame.byteCount
+        }
+        do throws(ProtocolException) {
+            switch frame.type {
+            case .method:
+                return try receiveMethod(frame, rest)
+            case .header:
+                try receiveHeader(frame.payload)
+            case .body:
+                if node.isDiskBehind, assembly?.isWrittenAsItComes == true {
+                    connection.pauseReading()
+                    return nil
+                }
+                try receiveBody(frame.payload)
+            case .heartbeat:
+                throw ProtocolException(.unexpectedFrame, "heartbeat frame on channel \(number)")
+            }
+        } catch {
+            guard !error.code.closesConnection else {
+                connection.failingMethod = currentMethod
+                throw error
+            }
+            fail(error)
+        }
+        return frame.byteCount
+    }
+
+    private func hold(_ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer) -> Int? {
+        guard connection.heldBackBytes < Limits.heldBackBytes else {
+            connection.pauseReading()
+            return nil
+        }
+        held.write(UnsafeRawBufferPointer(rebasing: rest[..<frame.byteCount]))
+        connection.heldBackBytes += frame.byteCount
+        return frame.byteCount
+    }
+
+    /// Handles the frames that were held back, until the channel is suspended again.
+    func replay() {
+        // Handling a held frame may call this again. The outer call then goes on with the next frame.
+        guard !isReplaying else { return }
+        isReplaying = true
+        defer { isReplaying = false }
+        while heldUsed < held.count, !isSuspended, phase != .ended {
+            let rest = UnsafeRawBufferPointer(rebasing: held.bytes[heldUsed...])
+            do throws(ProtocolException) {
+                // Held frames were whole and valid when they came; none can fail here.
+                guard let frame = try? FrameParser.next(rest, maxFrameSize: 0), mayHandle(frame) else { break }
+                guard let used = try handle(frame, rest) else { break }
+                heldUsed += used
+                connection.heldBackBytes -= used
+            } catch {
+                dropHeld()
+                connection.fail(error)
+            }
+        }
+        if phase == .ended { dropHeld() }
+        if heldUsed == held.count {
+            held.reset()
+            held.shrink(to: 64)
+            heldUsed = 0
+        }
+        if heldUsed > Limits.heldBackBytes / 16 {
+            // Free the handled frames, or the buffer would only grow.
+            let rest = Array(held.bytes[heldUsed...])
+            held.reset()
+            rest.withUnsafeBytes { held.write($0) }
+            heldUsed = 0
+        }
+        if connection.heldBackBytes < Limits.heldBackBytes / 2 { connection.resumeReading() }
+        connection.checkQuiet()
+    }
+
+    private func dropHeld() {
+        connection.heldBackBytes -= held.count - heldUsed
+        heldUsed = held.count
+    }
+
+    /// Memory of what only the client can finish, and the largest message in it: frames held back, a message whose body
+    /// has not all come, and an open transaction.
+    var unfinished: (bytes: Int, largestMessage: Int) {
+        let message = assembly?.heldBytes ?? 0
+        let bytes = held.count - heldUsed + message
+        guard let transaction else { return (bytes, message) }
+        return (
+            bytes + transaction.residentBytes + transaction.messageBytes, max(message, transaction.largestMessage)
+        )
+    }
+
+    private func receiveWhileClosing(_ frame: ParsedFrame) throws(ProtocolException) {
+        guard frame.type == .method, let method = try? Method.decode(frame.payload) else { return }
+        switch method {
+        case .channelCloseOK:
+            phase = .ended
+            connection.forget(self)
+        case .channelClose:
+            connection.send(ChannelCloseOK(), on: number)
+        default:
+            break
+        }
+    }
+
+    // MARK: Waiting
+
+    /// Asks the node for something and suspends the channel until the answer. Closes the channel instead if its user may
+    /// not ask for that.
+    func ask(_ request: Request, for method: Method, noWait: Bool) {
+        do throws(ProtocolException) {
+            if !connection.isRelay { try connection.rights.check(request) }
+        } catch {
+            return fail(error)
+        }
+        waiting = .request(method, noWait: noWait)
+        node.submit(request, from: .channel(reference), in: connection.virtualHost)
+    }
+
+    /// The binding that the client asked for exists. Its answer waits for the disk, but the channel handles further
+    /// binds meanwhile. Otherwise each would wait for a disk write.
+    func bound() {
+        guard case .request(let method, noWait: false)? = waiting else { return }
+        unanswered.append(method)
+        waiting = nil
+    }
+
+    /// Handles the answer to the oldest open request: answers come in the order of the requests.
+    func answered(_ answer: Answer) {
+        guard sending == nil else {
+            heldAnswers.append(answer)
+            if case .got(_, let queue) = answer { queue.pendingGets += 1 }
+            return
+        }
+        let method: Method
+        var isSilent = false
+        if let first = unanswered.popFirst() {
+            method = first
+        } else {
+            guard case .request(let asked, let noWait)? = waiting else { return }
+            (method, isSilent) = (asked, noWait)
+            waiting = nil
+        }
+        currentMethod = method.id
+        if case .failed(let exception) = answer {
+            if exception.code.closesConnection {
+                connection.fail(exception, method: method.id)
+                return
+            }
+            fail(exception)
+        } else {
+            reply(to: method, answer, noWait: isSilent)
+        }
+        replay()
+    }
+
+    /// Answers now, or after the long body that is going out: no other frame of the channel may come between those of a
+    /// content (AMQP 0-9-1 §4.2.6).
+    func conclude(_ reply: LateReply) {
+        guard sending == nil else {
+            owed = reply
+            return
+        }
+        switch reply {
+        case .recoverOK: connection.send(BasicRecoverOK(), on: number)
+        case .commitOK: connection.send(TxCommitOK(), on: number)
+        case .rollbackOK: connection.send(TxRollbackOK(), on: number)
+        }
+    }
+
+    /// Goes on after a long body has been sent.
+    func bodySent() {
+        if let close = heldClose {
+            heldClose = nil
+            return tell(close)
+        }
+        if !isMuted, !lastDeliveries.isEmpty {
+            let waiting = lastDeliveries
+            lastDeliveries = []
+            for last in waiting { withExtendedLifetime(last.queue) { deliverLast(last.entry, to: last.consumer) } }
+            // If one of them has a long body too, the rest waits for its end.
+            guard sending == nil else { return }
+        }
+        sendCancelNotices()
+        if let reply = owed {
+            owed = nil
+            conclude(reply)
+        }
+        if let end = heldEnd {
+            heldEnd = nil
+            node.later(.endTransaction(end))
+        } else if heldAnswers.isEmpty, waiting == nil {
+            replay()
+        }
+        while sending == nil, let answer = heldAnswers.popFirst() {
+            if case .got(let entry, let queue) = answer {
+                queue.pendingGets -= 1
+                if queue.mirroring != nil, !queue.isLocal, !entry.isRelayed,
+                    case .request(.basicGet(let get), _)? = waiting
+                {
+                    // Another node leads the queue by now, and has the message: ask again.
+                    queue.putBack(entry)
+                    node.submit(
+                        .get(queue: queue.name, noAck: get.noAck), from: .channel(reference),
+                        in: connection.virtualHost)
+                    continue
+                }
+            }
+            answered(answer)
+        }
+        for consumer in consumers.all { consumer.queue.resume(consumer) }
+    }
+
+    // MARK: Consumers
+
+    func consumer(_ tag: String) -> Consumer? { consumersByTag[tag] }
+
+    func add(_ consumer: Consumer) {
+        consumers.append(consumer)
+        consumersByTag[consumer.tag] = consumer
+    }
+
+    /// Takes a consumer out of service; its deliveries stay unacknowledged.
+    func stop(_ consumer: Consumer) {
+        // A cancelled consumer may have outlived its queue.
+        if !consumer.isCancelled {
+            consumer.queue.forwardCancel(of: consumer)
+            if consumer.queue === replyQueue { replyQueue = nil }
+        }
+        consumers.remove(consumer)
+        if consumersByTag[consumer.tag] === consumer { consumersByTag[consumer.tag] = nil }
+        if consumer.unacked > 0 { cancelledConsumers.append(consumer) }
+        node.cancel([consumer])
+    }
+
+    // MARK: Ending
+
+    /// Closes the channel and tells the client why.
+    func fail(_ exception: ProtocolException) {
+        guard phase == .open else { return }
+        if !connection.isRelay {
+            node.report(
+                .channelClosed(user: connection.user, address: connection.address, reason: exception.text))
+        }
+        let method = currentMethod
+        release()
+        phase = .closing
+        let close = ChannelClose(
+            replyCode: exception.code.rawValue, replyText: exception.text,
+            classID: method?.classID ?? 0, methodID: method?.methodID ?? 0)
+        // No other frame of the channel may come between those of a content (AMQP 0-9-1 §4.2.6).
+        if sending == nil { tell(close) } else { heldClose = close }
+        // The connection may have waited for this channel before it closes.
+        connection.checkQuiet()
+    }
+
+    private func tell(_ close: ChannelClose) {
+        connection.send(close, on: number)
+        // The channel may have been suspended. Handle its held frames, or `channel.close-ok` waits behind them.
+        if heldUsed < held.count { replay() }
+    }
+
+    /// Ends the channel because the client or the connection has closed it.
+    func end() {
+        guard phase != .ended else { return }
+        release()
+        phase = .ended
+        if !connection.isRelay { node.statistics.channelEnded(publishedWithConfirm: confirms.lastPublished) }
+        if let sending { node.store.release(sending.record) }
+        sending = nil
+        connection.sendingBodies.removeAll { $0 === self }
+        if !isReplaying { dropHeld() }
+    }
+
+    /// Gives back everything it held: consumers, unacknowledged deliveries, half a publish. Only a long body that is
+    /// going out is left.
+    private func release() {
+        var committing: TransactionEnd?
+        if case .ending(let end)? = waiting, end.isCommit { committing = end }
+        waiting = nil
+        // A commit that has begun goes on without its channel: all of it or nothing.
+        if let end = heldEnd { node.later(.endTransaction(end)) }
+        heldEnd = nil
+        // Without messages there is nothing to roll back.
+        if let transaction, !transaction.publishes.isEmpty {
+            node.later(.endTransaction(TransactionEnd(transaction, isCommit: false, of: reference)))
+        }
+        transaction = nil
+        unanswered.removeAll()
+        while let answer = heldAnswers.popFirst() {
+            guard case .got(let entry, let queue) = answer else { continue }
+            queue.pendingGets -= 1
+            queue.putBack(entry)
+        }
+        // order-free: an array
+        for last in lastDeliveries { node.store.release(last.entry.record) }
+        lastDeliveries = []
+        settleDecidedOnOtherNodes()
+        if !connection.relays.isEmpty {
+            // A commit keeps the relays that it still needs.
+            for relay in connection.sortedRelays where committing?.keep(relay) != true { relay.end(reference) }
+        }
+        committing?.channelEnds(unacked, in: node)
+        giveBack(exceptPending: committing != nil)
+        node.quorum.channelEnded(reference)
+        if let assembly { assembly.abandon(in: node) }
+        assembly = nil
+        node.publishers.remove(publisher)
+        if connection.isRelay {
+            node.statistics.exclude(counters)
+            counters = MessageCounters()
+        }
+    }
+
+    /// Ends the consumers, and gives the unacknowledged deliveries back to their queues.
+    func giveBack(exceptPending: Bool = false) {
+        let ending = consumers.all
+        node.cancel(ending)
+        node.giveBack(&unacked, keeping: ending + cancelledConsumers.all, exceptPending: exceptPending)
+        consumers.removeAll()
+        consumersByTag.removeAll()
+        replyQueue = nil
+        cancelledConsumers.removeAll()
+    }
+}

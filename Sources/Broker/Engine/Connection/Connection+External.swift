@@ -1,0 +1,19 @@
+internal import WarrenAuth
+
+/// The login by a client's certificate (SASL EXTERNAL, RFC 4422 appendix A), as with RabbitMQ's plugin
+/// `rabbitmq_auth_mechanism_ssl`.
+extension Connection {
+    static let external = "EXTERNAL"
+
+    /// The mechanisms that `connection.start` offers. RabbitMQ's plugin offers EXTERNAL even without a certificate. But
+    /// py-amqp, and so Celery, prefers it to the password, and would be refused.
+    var mechanisms: String { tls?.user == nil ? "PLAIN AMQPLAIN" : "PLAIN AMQPLAIN \(Self.external)" }
+
+    /// Logs in the user that the certificate names. The client's response is ignored, as in RabbitMQ.
+    func logIn(by tls: ClientTLS) {
+        guard let name = tls.user, node.user(named: name, isFromThisMachine: isFromThisMachine) != nil else {
+            return refuse(tls.user ?? "", mechanism: Self.external)
+        }
+        admit(name, mechanism: Self.external)
+    }
+}

@@ -1,0 +1,286 @@
+internal import WarrenAMQP
+internal import WarrenAuth
+
+/// The handshake up to an open connection (AMQP 0-9-1 §2.2.4), and the methods on channel 0 after it.
+extension Connection {
+    func receiveProtocolHeader(_ bytes: UnsafeRawBufferPointer) throws(ProtocolException) -> Int {
+        switch ProtocolHeader.parse(bytes) {
+        case .incomplete:
+            return 0
+        case .other:
+            // TLS begins with a record of type 22, "handshake" (RFC 8446 §5.1).
+            if bytes.first == 22 { reportClose("it speaks TLS to a plain port. Let it use amqp://, or the AMQPS port") }
+            // The server answers with the version that it speaks and closes (AMQP 0-9-1 §2.2.4).
+            ProtocolHeader.bytes.withUnsafeBytes { outbound.write($0) }
+            close()
+            return bytes.count
+        case .amqp091:
+            phase = .awaitingStartOK
+            send(
+                ConnectionStart(
+                    versionMajor: 0, versionMinor: 9, serverProperties: node.serverProperties,
+                    mechanisms: Array(mechanisms.utf8), locales: Array("en_US".utf8)),
+                on: 0)
+            return ProtocolHeader.bytes.count
+        }
+    }
+
+    /// Frames before `connection.open-ok`, and those that still come after a `connection.close`.
+    func receiveBeforeOpen(_ frame: ParsedFrame) throws(ProtocolException) -> Int {
+        if phase == .closing || phase == .closed { return receiveWhileClosing(frame) }
+        if frame.type == .heartbeat { return frame.byteCount }
+        guard frame.channel == 0, frame.type == .method else {
+            throw ProtocolException(.unexpectedFrame, "expected a method frame on channel 0 while connecting")
+        }
+        let method = try decode(frame.payload)
+        switch (phase, method) {
+        case (.awaitingStartOK, .connectionStartOK(let startOK)):
+            try logIn(startOK)
+        case (.awaitingTuneOK, .connectionTuneOK(let tuneOK)):
+            try tune(tuneOK)
+        case (.awaitingOpen, .connectionOpen(let open)):
+            guard let host = node.topology.virtualHosts[open.virtualHost] else {
+                failingMethod = method.id
+                throw ProtocolException(.notAllowed, "vhost \(open.virtualHost) not found")
+            }
+            if let limit = node.configuration.connectionLimit, node.openConnectionCount >= limit {
+                failingMethod = method.id
+                throw ProtocolException(
+                    .notAllowed, "connection refused: node connection limit (\(limit)) is reached")
+            }
+            failingMethod = method.id
+            try checkOpening(host)
+            failingMethod = nil
+            virtualHost = host
+            phase = .open
+            recount()
+            node.watch(self)
+            send(ConnectionOpenOK(), on: 0)
+        case (_, .connectionClose):
+            send(ConnectionCloseOK(), on: 0)
+            close()
+        default:
+            throw ProtocolException(.commandInvalid, "unexpected method while connecting")
+        }
+        return frame.byteCount
+    }
+
+    private func receiveWhileClosing(_ frame: ParsedFrame) -> Int {
+        guard frame.channel == 0, frame.type == .method, let method = try? Method.decode(frame.payload) else {
+            return frame.byteCount
+        }
+        switch method {
+        case .connectionCloseOK: close()
+        case .connectionClose:
+            send(ConnectionCloseOK(), on: 0)
+            closesLeft -= 1
+        default: break
+        }
+        return frame.byteCount
+    }
+
+    func receiveOnChannelZero(_ frame: ParsedFrame) throws(ProtocolException) -> Int {
+        switch frame.type {
+        case .heartbeat:
+            return frame.byteCount
+        case .header, .body:
+            throw ProtocolException(.unexpectedFrame, "expected method frame, got non method frame instead")
+        case .method:
+            switch try decode(frame.payload) {
+            case .connectionClose:
+                closeWhenQuiet()
+            case .connectionCloseOK:
+                close()
+            case .connectionUpdateSecret:
+                // Credentials that do not expire need no refresh (RabbitMQ, "Access Control": update-secret is for
+                // back ends whose tokens do).
+                send(ConnectionUpdateSecretOK(), on: 0)
+            default:
+                throw ProtocolException(.channelError, "unexpected method on channel 0")
+            }
+            return frame.byteCount
+        }
+    }
+
+    private func logIn(_ startOK: ConnectionStartOK) throws(ProtocolException) {
+        clientProperties = startOK.clientProperties
+        if startOK.mechanism == Self.external, let tls { return logIn(by: tls) }
+        let found = try Credentials(startOK)
+        guard let credentials = found, node.accepts(credentials, isFromThisMachine: isFromThisMachine)
+        else { return refuse(found?.user ?? "", mechanism: startOK.mechanism) }
+        admit(credentials.user, mechanism: startOK.mechanism)
+    }
+
+    /// Goes on after a good login.
+    func admit(_ name: String, mechanism: String) {
+        user = name
+        self.mechanism = mechanism
+        phase = .awaitingTuneOK
+        send(
+            ConnectionTune(
+                channelMax: Limits.channelMax, frameMax: Limits.frameMax, heartbeat: Limits.heartbeatSeconds),
+            on: 0)
+    }
+
+    /// Refuses a login, after a delay that grows with each failure.
+    func refuse(_ name: String, mechanism: String) {
+        let wait = node.failedLogins.note(name, from: address, at: node.now.nanoseconds / 1_000_000)
+        let exception = ProtocolException(
+            .accessRefused,
+            "Login was refused using authentication mechanism \(mechanism). For details see the broker logfile.")
+        node.report(.loginRefused(user: name, address: address))
+        refusal = (exception, node.now.advanced(milliseconds: wait))
+        node.watch(self)
+    }
+
+    /// A client may lower a limit, never raise it; 0 asks for none and so raises it (RabbitMQ, `rabbit_reader`).
+    private func tune(_ tuneOK: ConnectionTuneOK) throws(ProtocolException) {
+        if tuneOK.frameMax != 0, tuneOK.frameMax < Limits.frameMin {
+            throw ProtocolException(
+                .notAllowed,
+                "negotiated frame_max = \(tuneOK.frameMax) is lower than the minimum allowed value "
+                    + "(\(Limits.frameMin))")
+        }
+        if tuneOK.frameMax == 0 || tuneOK.frameMax > Limits.frameMax {
+            throw ProtocolException(
+                .notAllowed,
+                "negotiated frame_max = \(tuneOK.frameMax) is higher than the maximum allowed value "
+                    + "(\(Limits.frameMax))")
+        }
+        if tuneOK.channelMax == 0 || tuneOK.channelMax > Limits.channelMax {
+            throw ProtocolException(
+                .notAllowed,
+                "negotiated channel_max = \(tuneOK.channelMax) is higher than the maximum allowed value "
+                    + "(\(Limits.channelMax))")
+        }
+        frameMax = tuneOK.frameMax
+        channelMax = tuneOK.channelMax
+        heartbeatSeconds = tuneOK.heartbeat
+        phase = .awaitingOpen
+    }
+
+    // MARK: Failing
+
+    /// Ends the connection and tells the client why, if the handshake has got that far.
+    func fail(_ exception: ProtocolException, method: MethodID? = nil) {
+        closesLeft = 0
+        if refusal == nil { reportClose(exception.text) }
+        let reason = ConnectionClose(
+            replyCode: exception.code.rawValue, replyText: exception.text,
+            classID: method?.classID ?? 0, methodID: method?.methodID ?? 0)
+        switch phase {
+        case .awaitingProtocolHeader, .closing, .closed:
+            close()
+        case .awaitingStartOK:
+            // Other clients expect a closed socket instead (RabbitMQ, "Authentication Failure Notifications").
+            if hasCapability("authentication_failure_close") { send(reason, on: 0) }
+            close()
+        case .awaitingTuneOK, .awaitingOpen, .open:
+            closeChannels()
+            send(reason, on: 0)
+            phase = .closing
+            lastReceived = node.now
+        }
+        node.watch(self)
+    }
+
+    func hasCapability(_ name: String) -> Bool {
+        guard case .table(let capabilities)? = clientProperties["capabilities"] else { return false }
+        return capabilities[name] == .boolean(true)
+    }
+
+    func frameException(_ error: FrameError, _ bytes: UnsafeRawBufferPointer) -> ProtocolException {
+        switch error {
+        case .tooLarge(let size):
+            return ProtocolException(
+                .frameError,
+                "type \(bytes[0]), all octets = <<>>: {frame_too_large,\(size),\(max(Int(frameMax) - 8, 0))}")
+        case .unknownType(let type):
+            return ProtocolException(.frameError, "type \(type), unknown frame type")
+        case .badEnd(let octet):
+            return ProtocolException(.frameError, "type \(bytes[0]), invalid frame end marker \(octet)")
+        }
+    }
+
+    func methodException(_ error: MethodError, _ payload: UnsafeRawBufferPointer) -> ProtocolException {
+        switch error {
+        case .unknown(let id):
+            return ProtocolException(.notImplemented, "method \(id.classID).\(id.methodID) is not known")
+        case .malformed:
+            // RabbitMQ reports unreadable arguments as a frame error.
+            return ProtocolException(.frameError, "method with arguments that cannot be read")
+        }
+    }
+
+    // MARK: Heartbeats
+
+    /// Checks the time limits and sends heartbeats; returns when to look again. A heartbeat is due after half an
+    /// interval without sending, and a client is given up after two intervals of silence (AMQP 0-9-1 §4.2.7).
+    func checkTime() -> Instant? {
+        let now = node.now
+        if let refusal, phase == .awaitingStartOK {
+            guard now >= refusal.time else { return refusal.time }
+            fail(refusal.exception)
+            return nil
+        }
+        if phase != .open {
+            let deadline = max(connectedAt, phase == .closing ? lastReceived : connectedAt)
+                .advanced(milliseconds: Limits.handshakeSeconds * 1000)
+            if now >= deadline {
+                reportClose("it has not logged in within \(Limits.handshakeSeconds) s")
+                close()
+                return nil
+            }
+            return deadline
+        }
+        // The deadline of a client that has asked to close may be over.
+        checkQuiet()
+        guard phase == .open else { return nil }
+        let closing = closeDeadline.flatMap { $0 > now ? $0 : nil }
+        guard heartbeatSeconds > 0 else { return closing }
+        let interval = UInt64(heartbeatSeconds) * 1000
+        // While reading is paused the client does not count as silent.
+        if isReadingPaused { lastReceived = now }
+        if now.milliseconds(since: lastReceived) >= interval * 2 {
+            reportClose("it has said nothing for \(2 * UInt64(heartbeatSeconds)) s")
+            close()
+            return nil
+        }
+        if now.milliseconds(since: lastSent) >= interval / 2 {
+            outbound.writeHeartbeat()
+            lastSent = now
+            node.noteDirty(self)
+        }
+        let next = min(
+            lastSent.advanced(milliseconds: max(interval / 2, 1)),
+            lastReceived.advanced(milliseconds: interval * 2))
+        return min(next, closing ?? next)
+    }
+}
+
+/// The user and the password of a login.
+struct Credentials {
+    let user: String
+    let password: [UInt8]
+
+    /// Reads `PLAIN` (RFC 4616) or `AMQPLAIN` (RabbitMQ, "Access Control"); nil when the response makes no sense.
+    init?(_ startOK: ConnectionStartOK) throws(ProtocolException) {
+        switch startOK.mechanism {
+        case "PLAIN":
+            let parts = startOK.response.split(separator: 0, maxSplits: 2, omittingEmptySubsequences: false)
+            guard parts.count == 3 else { return nil }
+            user = String(decoding: parts[1], as: UTF8.self)
+            password = Array(parts[2])
+        case "AMQPLAIN":
+            let table = startOK.response.withUnsafeBytes { bytes in
+                var reader = WireReader(bytes)
+                return try? FieldTable(decodingPairs: &reader)
+            }
+            guard let user = table?["LOGIN"]?.text, let password = table?["PASSWORD"]?.text else { return nil }
+            self.user = user
+            self.password = Array(password.utf8)
+        default:
+            throw ProtocolException(.commandInvalid, "unknown authentication mechanism '\(startOK.mechanism)'")
+        }
+    }
+}

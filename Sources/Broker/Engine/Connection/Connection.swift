@@ -1,0 +1,468 @@
+internal import WarrenAMQP
+package import WarrenAuth
+
+/// One client connection: turns the client's bytes into answers, with handshake, heartbeats and channels.
+///
+/// The owner of the socket (or the simulator) passes received bytes to `receive`, and sends the bytes of `withOutbound`
+/// after the node's tick. Nothing here blocks, reads a clock or touches a socket.
+package final class Connection {
+    /// Names this connection in the node.
+    package let id: ConnectionID
+    /// Unowned: the node outlives everything it owns.
+    unowned(unsafe) let node: Node
+    /// Where the client is, as text ("127.0.0.1:50112").
+    package let peer: String
+    /// Where the client reached this node, as text; empty for a client in this process.
+    let local: String
+    let connectedAt: Instant
+    /// Whether the client is on this machine.
+    let isFromThisMachine: Bool
+    /// Nil for a connection without TLS. The owner of the socket sets it before it passes any bytes.
+    package var tls: ClientTLS?
+
+    @exclusivity(unchecked) var phase = Phase.awaitingProtocolHeader
+    @exclusivity(unchecked) var outbound = WireWriter(capacity: 512)
+    /// Largest frame with its 8 octets of framing, as negotiated. Before that, the minimum that every peer accepts
+    /// (AMQP 0-9-1 §4.2.3, frame-min-size).
+    @exclusivity(unchecked) var frameMax = Limits.frameMin
+    var channelMax = Limits.channelMax
+    var user = ""
+    /// How it authenticated.
+    var mechanism = ""
+    /// The user's rights when they were last needed; see `rights`.
+    @exclusivity(unchecked) var knownRights: Rights?
+    /// What the connection adds to `Node.clientCounts`.
+    var counted = (connections: 0, channels: 0)
+    /// The error for a refused login, and when to send it.
+    var refusal: (exception: ProtocolException, time: Instant)?
+    @exclusivity(unchecked) var virtualHost: VirtualHost
+    var clientProperties = FieldTable()
+
+    /// Publishes since `takePublishesInRow`, nil if other methods came too, and the channel of the last method.
+    @exclusivity(unchecked) private var publishesInRow: UInt64? = 0
+    @exclusivity(unchecked) private var lastChannel: UInt16 = 0
+    var octets = OctetCounters()
+    var samples = CounterSamples(OctetCounters())
+
+    private(set) var channels: [UInt16: Channel] = [:]
+    @exclusivity(unchecked) private var latest: Channel?
+    private var openings: UInt64 = 0
+
+    /// Seconds between heartbeats, as negotiated; 0 for no heartbeats.
+    var heartbeatSeconds: UInt16 = 0
+    var lastReceived: Instant
+    var lastSent: Instant
+    /// When the node calls `checkTime` next.
+    var deadline: Instant?
+
+    /// The transport's buffer is full: no deliveries until it says otherwise.
+    @exclusivity(unchecked) private var isTransportFull = false
+    /// In the node's list of connections with something to send.
+    @exclusivity(unchecked) var isDirty = false
+    /// Stopped reading because memory is short or because its channels hold too many frames back.
+    var isReadingPaused = false
+    /// Bytes of frames that its channels hold back.
+    @exclusivity(unchecked) var heldBackBytes = 0
+    /// Bytes published in the node's present memory window, and to how many queues together.
+    @exclusivity(unchecked) private var publishedBytes = 0
+    @exclusivity(unchecked) private var publishedCopies = 0
+    @exclusivity(unchecked) private var memoryWindow: UInt64 = 0
+    /// Not read because memory or disk is short, and the client has been told.
+    private(set) var isBlocked = false
+    /// The method that closed the connection, for `connection.close`.
+    var failingMethod: MethodID?
+    /// Consumers that wait for room in the outbound buffer. Above `stalledLimit`, cancelled ones are removed.
+    private var stalled: [Consumer] = []
+    private var stalledLimit = Limits.stalledConsumers
+    /// Relays to other nodes whose queues the client uses, by node.
+    var relays: [UInt32: Relay] = [:]
+    /// Relays with deliveries that wait for room, in the order in which they had to wait.
+    private var stalledRelays: [Relay] = []
+    /// Whether it stands for a client of another node, which counts the statistics.
+    let isRelay: Bool
+    /// That client is gone, and no settlement of it waits to be read: the deliveries that it holds can go back.
+    var isClientGone = false
+    /// Channels with a body half sent.
+    var sendingBodies: [Channel] = []
+    /// Channels with confirms to send at the end of the tick.
+    var confirming: [Channel] = []
+    /// The client has asked to close. Its earlier requests are still carried out.
+    @exclusivity(unchecked) private(set) var isCloseAsked = false
+    /// When the connection closes although channels still wait for answers, which may never come.
+    private(set) var closeDeadline: Instant?
+    /// How many more `connection.close` are answered after the first. Some clients send one from each of their threads,
+    /// and RabbitMQ answers them all.
+    var closesLeft = 0
+    /// Moves this connection's bytes. The node does not keep it alive.
+    package weak var transport: (any Transport)?
+
+    enum Phase {
+        case awaitingProtocolHeader, awaitingStartOK, awaitingTuneOK, awaitingOpen, open
+        /// `connection.close` was sent; only its answer counts.
+        case closing
+        /// Nothing more will be read; what is in `outbound` should still go out.
+        case closed
+    }
+
+    init(
+        id: ConnectionID, node: Node, peer: String, local: String, virtualHost: VirtualHost,
+        isFromThisMachine: Bool, isRelay: Bool = false
+    ) {
+        self.isFromThisMachine = isFromThisMachine
+        self.isRelay = isRelay
+        self.id = id
+        self.node = node
+        self.peer = peer
+        self.local = local
+        self.virtualHost = virtualHost
+        connectedAt = node.now
+        lastReceived = node.now
+        lastSent = node.now
+    }
+
+    // MARK: Bytes in
+
+    /// Handles bytes from the client and returns how many were used. The rest (an incomplete frame, or everything
+    /// behind a frame while reading is paused) must be passed again with what follows it.
+    package func receive(_ bytes: UnsafeRawBufferPointer) -> Int {
+        guard bytes.count > 0 else { return 0 }
+        // The login was refused. Ignore everything until the delayed error is sent.
+        guard refusal == nil else { return bytes.count }
+        // While the connection closes, more bytes must not extend its time limit.
+        if phase != .closing { lastReceived = node.now }
+        var used = 0
+        do throws(ProtocolException) {
+            if phase == .awaitingProtocolHeader { used = try receiveProtocolHeader(bytes) }
+            while used < bytes.count, phase != .awaitingProtocolHeader, phase != .closed || awaitsHangUp {
+                let rest = UnsafeRawBufferPointer(rebasing: bytes[used...])
+                guard let count = try receiveFrame(rest) else { break }
+                used += count
+            }
+        } catch {
+            fail(error, method: failingMethod)
+        }
+        if phase == .closed, !awaitsHangUp { used = bytes.count }
+        node.noteDirty(self)
+        return used
+    }
+
+    /// Handles the frame at the start of `bytes`; nil when it is not complete or may not be read yet.
+    private func receiveFrame(_ bytes: UnsafeRawBufferPointer) throws(ProtocolException) -> Int? {
+        let frame: ParsedFrame
+        do throws(FrameError) {
+            guard let next = try FrameParser.next(bytes, maxFrameSize: frameMax) else { return nil }
+            frame = next
+        } catch {
+            throw frameException(error, bytes)
+        }
+        if phase != .open { return try receiveBeforeOpen(frame) }
+        if let channel = latest, channel.number == frame.channel {
+            return try channel.receive(frame, rest: bytes)
+        }
+        guard frame.channel != 0 else { return try receiveOnChannelZero(frame) }
+        guard let channel = channels[frame.channel] else { return try openChannel(frame) }
+        latest = channel
+        return try channel.receive(frame, rest: bytes)
+    }
+
+    private func openChannel(_ frame: ParsedFrame) throws(ProtocolException) -> Int {
+        guard frame.type == .method else {
+            throw ProtocolException(
+                .channelError, "expected 'channel.open'")
+        }
+        let method = try decode(frame.payload)
+        failingMethod = method.id
+        guard case .channelOpen = method else { throw ProtocolException(.channelError, "expected 'channel.open'") }
+        guard channelMax == 0 || channels.count < Int(channelMax) else {
+            failingMethod = nil
+            throw ProtocolException(
+                .notAllowed,
+                "number of channels opened (\(channels.count)) has reached the negotiated channel_max (\(channelMax))")
+        }
+        try checkChannelLimit()
+        failingMethod = nil
+        openings += 1
+        if !isRelay { node.statistics.channelOpened() }
+        let channel = Channel(number: frame.channel, opening: openings, connection: self)
+        channels[frame.channel] = channel
+        recount()
+        latest = channel
+        send(ChannelOpenOK(), on: frame.channel)
+        return frame.byteCount
+    }
+
+    func decode(_ payload: UnsafeRawBufferPointer) throws(ProtocolException) -> Method {
+        do throws(MethodError) {
+            return try Method.decode(payload)
+        } catch {
+            throw methodException(error, payload)
+        }
+    }
+
+    // MARK: Bytes out
+
+    /// Shows the bytes to be sent, and forgets them if the closure returns true.
+    package func withOutbound(_ take: (UnsafeRawBufferPointer) -> Bool) {
+        guard outbound.count > 0 else { return }
+        let count = outbound.count
+        if take(outbound.bytes) {
+            octets.sent &+= UInt64(count)
+            outbound.reset()
+            outbound.shrink(to: Limits.idleOutboundBytes)
+            lastSent = node.now
+        }
+    }
+
+    /// Whether the connection is over once its outbound bytes are sent.
+    package var isFinished: Bool { phase == .closed }
+
+    /// Whether the socket of a finished connection should stay open until the client closes it.
+    package var awaitsHangUp: Bool { closesLeft > 0 }
+
+    /// Whether bytes should be read from the client at all.
+    package var wantsReading: Bool { !isReadingPaused }
+
+    @inline(__always)
+    func send(_ method: some MethodPayload, on channel: UInt16) {
+        if isCloseAsked, channel != 0, channels[channel]?.isMuted == true { return }
+        outbound.writeMethodFrame(method, channel: channel)
+        node.noteDirty(self)
+    }
+
+    /// Whether another delivery fits into this tick's share of the outbound buffer.
+    @inline(__always)
+    var hasRoom: Bool { outbound.count < Limits.outboundBytesPerTick && !isTransportFull && phase == .open }
+
+    /// The transport says that its buffer is full (`false`) or has room again (`true`).
+    package func transportIsWritable(_ isWritable: Bool) {
+        isTransportFull = !isWritable
+        if isWritable { node.noteDirty(self) }
+    }
+
+    /// Remembers a consumer that waits for room in this connection's buffer.
+    func noteStalled(_ consumer: Consumer) {
+        // The consumer gets nothing more.
+        guard !isCloseAsked else { return }
+        node.noteDirty(self)
+        guard !consumer.isStalled else { return }
+        consumer.isStalled = true
+        stalled.append(consumer)
+        guard stalled.count > stalledLimit else { return }
+        // A client that reads nothing may go on starting and cancelling consumers.
+        stalled.removeAll { $0.isCancelled }
+        stalledLimit = max(Limits.stalledConsumers, 2 * stalled.count)
+    }
+
+    /// How many consumers wait for room, cancelled ones included; for tests.
+    var stalledCount: Int { stalled.count }
+
+    /// Remembers that a relay has deliveries which wait for room.
+    func noteStalled(_ relay: Relay) {
+        if !stalledRelays.contains(where: { $0 === relay }) { stalledRelays.append(relay) }
+        node.noteDirty(self)
+    }
+
+    /// Its relays in the order of their homes.
+    var sortedRelays: [Relay] { relays.values.sorted { $0.home < $1.home } }
+
+    /// Lets consumers that waited for room take their turns again.
+    func resumeStalled() {
+        if !stalledRelays.isEmpty, hasRoom {
+            let waiting = stalledRelays
+            stalledRelays.removeAll()
+            // The first one has filled the buffer: now it comes last.
+            for relay in waiting.dropFirst() + waiting.prefix(1) where !relay.isOver { relay.resume() }
+        }
+        guard !stalled.isEmpty, hasRoom else { return }
+        // Those that got nothing come first, or the same ones would fill the buffer every time.
+        let waiting = stalled.filter { !$0.wasServed } + stalled.filter(\.wasServed)
+        stalled.removeAll(keepingCapacity: true)
+        for consumer in waiting {
+            consumer.isStalled = false
+            consumer.wasServed = false
+            // A cancelled consumer may have outlived its queue.
+            if !consumer.isCancelled { consumer.queue.resume(consumer) }
+        }
+    }
+
+    // MARK: Ends
+
+    /// Closes the connection once its channels have handled the frames that they hold back. Long bodies to the client
+    /// are cut off.
+    func closeWhenQuiet() {
+        isCloseAsked = true
+        closeDeadline = closeDeadline ?? node.now.advanced(milliseconds: Limits.handshakeSeconds * 1000)
+        for channel in sortedChannels { channel.hurry() }
+        checkQuiet()
+        if phase == .open { node.watch(self) }
+    }
+
+    /// Ends the connection that its client asked to close, once no channel has anything left to do, or only waits for
+    /// answers after the deadline.
+    func checkQuiet() {
+        guard isCloseAsked, phase == .open else { return }
+        let isLate = closeDeadline.map { $0 <= node.now } ?? false
+        // order-free: whether there is any
+        guard !channels.values.contains(where: { isLate ? $0.holdsFrames : $0.isBusy }) else { return }
+        closeChannels()
+        send(ConnectionCloseOK(), on: 0)
+        close()
+        closesLeft = Limits.repeatedCloses
+    }
+
+    /// Ends the connection after its transport has closed. Unacknowledged deliveries go back to their queues in slices.
+    package func transportClosed() {
+        close()
+        node.remove(self)
+    }
+
+    /// Closes all channels; nothing more is read.
+    func close() {
+        guard phase != .closed else { return }
+        phase = .closed
+        closeChannels()
+        node.noteDirty(self)
+    }
+
+    func closeChannels() {
+        for channel in channels.values.sorted(by: { $0.number < $1.number }) { channel.end() }
+        dissolve()
+        node.connectionEnded(self)
+    }
+
+    /// Breaks the references between the connection and its channels.
+    func dissolve() {
+        channels.removeAll()
+        latest = nil
+        stalled.removeAll()
+        stalledRelays.removeAll()
+        sendingBodies.removeAll()
+        confirming.removeAll()
+    }
+
+    func forget(_ channel: Channel) {
+        if channels[channel.number] === channel { channels[channel.number] = nil }
+        if latest === channel { latest = nil }
+        if counted.connections > 0 { recount() }
+    }
+
+    func channel(_ reference: ChannelReference) -> Channel? {
+        guard let channel = channels[reference.number], channel.opening == reference.opening else { return nil }
+        return channel
+    }
+
+    /// Channels in the order of their numbers.
+    var sortedChannels: [Channel] { channels.values.sorted { $0.number < $1.number } }
+
+    /// Memory of what only the client can finish, on all channels, and the largest message in it.
+    var unfinished: (bytes: Int, largestMessage: Int) {
+        var all = (bytes: 0, largestMessage: 0)
+        for channel in channels.values {  // order-free: a sum and a maximum
+            let unfinished = channel.unfinished
+            all.bytes += unfinished.bytes
+            all.largestMessage = max(all.largestMessage, unfinished.largestMessage)
+        }
+        return all
+    }
+
+    /// Memory of buffers and of what channels hold, in bytes; for tests.
+    var memory: Int { residentBytes }
+
+    /// Memory of buffers and of what channels hold, for the node's limit.
+    var residentBytes: Int {
+        outbound.count + (transport?.unsentBytes ?? 0) + stalled.reduce(0) { $0 + $1.waitingBytes }
+            + channels.values.reduce(0) { $0 + $1.residentBytes }  // order-free: a sum
+            + relays.values.reduce(0) { $0 + $1.residentBytes }  // order-free: a sum
+    }
+}
+
+/// Moves a connection's bytes, for example over a socket. The node calls it at the end of a tick.
+package protocol Transport: AnyObject {
+    /// Sends the bytes of `withOutbound`, closes if `isFinished` (but see `awaitsHangUp`), and reads only if `wantsReading`.
+    func update(_ connection: Connection)
+
+    /// Bytes that it has taken from the connection and not sent yet: the client does not read them.
+    var unsentBytes: Int { get }
+}
+
+extension Transport {
+    /// None: it sends everything at once.
+    package var unsentBytes: Int { 0 }
+}
+
+// MARK: Reading
+
+extension Connection {
+    /// Whether the client has published all that it may until the node's next memory check.
+    @inline(__always)
+    func hasPublishedItsShare(in node: Node) -> Bool {
+        if memoryWindow != node.alarms.memoryWindow {
+            memoryWindow = node.alarms.memoryWindow
+            publishedBytes = 0
+            publishedCopies = 0
+        }
+        return publishedBytes >= node.alarms.publishAllowance || publishedCopies >= Limits.publishedCopies
+    }
+
+    /// The number of publishes since the last call, if the client has sent no other method and used only one channel.
+    /// Otherwise nil.
+    package func takePublishesInRow() -> UInt64? {
+        defer { publishesInRow = 0 }
+        return publishesInRow
+    }
+
+    @inline(__always)
+    func noteMethod(isPublish: Bool, on channel: UInt16) {
+        if isPublish, channel == lastChannel {
+            publishesInRow? &+= 1
+        } else {
+            (publishesInRow, lastChannel) = (nil, channel)
+        }
+    }
+
+    /// Counts a publish. Each queue that takes the message keeps an entry for it.
+    @inline(__always)
+    func countPublish(bodyBytes: Int, copies: Int) {
+        publishedBytes &+= bodyBytes &+ copies &* MemoryLayout<QueueEntry>.stride
+        publishedCopies &+= copies
+    }
+
+    /// Stops reading a publisher and tells it why (RabbitMQ, "Blocked Connection Notifications").
+    func block() {
+        pauseReading()
+        guard !isBlocked else { return }
+        isBlocked = true
+        if hasCapability("connection.blocked") { send(ConnectionBlocked(reason: node.alarms.shortageReason), on: 0) }
+    }
+
+    /// Stops reading until `resumeReading` or until memory is free again.
+    func pauseReading() {
+        guard !isReadingPaused else { return }
+        isReadingPaused = true
+        node.noteReadingPaused(self)
+        node.noteDirty(self)
+    }
+
+    /// Reads again after a channel has caught up with its held-back frames.
+    func resumeReading() {
+        guard isReadingPaused, !node.alarms.isShort else { return }
+        isReadingPaused = false
+        node.noteDirty(self)
+    }
+
+    /// Reads again once there is room. Channels handle the frames that they held back.
+    func memoryIsFree() {
+        // Another channel may have resumed reading meanwhile: held-back publishes still wait for this.
+        if isReadingPaused {
+            isReadingPaused = false
+            // Nothing was read meanwhile, so the client does not count as silent.
+            lastReceived = node.now
+        }
+        if isBlocked {
+            isBlocked = false
+            if hasCapability("connection.blocked") { send(ConnectionUnblocked(), on: 0) }
+        }
+        for channel in sortedChannels where !channel.isSuspended { channel.replay() }
+        node.noteDirty(self)
+    }
+}

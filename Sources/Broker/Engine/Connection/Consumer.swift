@@ -1,0 +1,60 @@
+internal import WarrenAMQP
+
+/// One subscription: deliveries of a queue to a channel, and how many of them may be unacknowledged at once.
+final class Consumer: Ranked {
+    let tag: String
+    /// The tag as the short string that `basic.deliver` carries.
+    let encodedTag: [UInt8]
+    unowned let channel: Channel
+    unowned let queue: Queue
+    let isAutomaticAck: Bool
+    let isExclusive: Bool
+    private let takesReplies: Bool
+    let arguments: FieldTable
+    let priority: Int32
+    /// Most deliveries unacknowledged at once; 0 means no limit (RabbitMQ, "Consumer Prefetch").
+    let prefetch: Int
+    @exclusivity(unchecked) var unacked = 0
+    /// The consumer's number in a quorum queue; 0 in a classic queue.
+    var subscription: UInt64 = 0
+    /// In its classic queue's `ConsumerRotation`.
+    @exclusivity(unchecked) var isInRotation = false
+    @exclusivity(unchecked) var isCancelled = false
+    /// In its connection's list of consumers that wait for room.
+    @exclusivity(unchecked) var isStalled = false
+    /// Has got a delivery since it last waited for room.
+    @exclusivity(unchecked) var wasServed = false
+    /// The tag of its last delivery from a classic queue on this node; 0 before the first.
+    @exclusivity(unchecked) var lastTag: UInt64 = 0
+    /// Its places in the lists of its queue and of its channel.
+    var queuePosition = 0
+    var channelPosition = 0
+
+    init(_ consume: BasicConsume, channel: Channel, queue: Queue, prefetch: Int) {
+        tag = consume.consumerTag
+        encodedTag = [UInt8(truncatingIfNeeded: tag.utf8.count)] + Array(tag.utf8)
+        self.channel = channel
+        self.queue = queue
+        isAutomaticAck = consume.noAck
+        isExclusive = consume.exclusive
+        takesReplies = queue.isForReplies
+        self.prefetch = prefetch
+        arguments = consume.arguments
+        priority = Int32(clamping: arguments[ConsumerArguments.priority]?.integer ?? 0)
+    }
+
+    /// Memory of the deliveries that a quorum queue has sent here and that wait for room.
+    var waitingBytes: Int {
+        // A cancelled consumer may have outlived its queue.
+        guard !isCancelled, let quorum = queue.quorum else { return 0 }
+        return quorum.subscriptions[subscription]?.pendingBytes ?? 0
+    }
+
+    /// Whether the prefetch limits of the consumer and its channel allow another delivery. Automatic acks use up no
+    /// credit, but wait while the channel has none, as in RabbitMQ. Direct replies do not wait: a worker may need one
+    /// before it can acknowledge its job.
+    @inline(__always)
+    func hasCredit(on channel: Channel) -> Bool {
+        (prefetch == 0 || unacked < prefetch) && (channel.hasChannelCredit || takesReplies)
+    }
+}

@@ -1,0 +1,116 @@
+internal import WarrenAMQP
+internal import WarrenJournal
+
+/// Names a channel that consumes replies: its node, and the id of its reply queue, which is random.
+struct ReplyAddress: Equatable {
+    /// The highest bits of such an id. No declared queue has them, nor any queue of `RollForward`.
+    static let idBits: UInt64 = 0b111 << 59
+    private static let prefix = DirectReplyTo.name + "."
+
+    let node: UInt32
+    let id: UInt64
+
+    /// A new address on this node.
+    init(on node: Node) {
+        self.node = node.number
+        id = Self.idBits | UInt64(node.randomNumber(below: 1 << 59))
+    }
+
+    /// Nil if the id is not that of a reply queue.
+    init?(node: UInt32, id: UInt64) {
+        guard id >> 59 == Self.idBits >> 59 else { return nil }
+        self.node = node
+        self.id = id
+    }
+
+    /// Nil if the name is no address.
+    init?(_ name: String) {
+        guard name.hasPrefix(Self.prefix) else { return nil }
+        let parts = name.dropFirst(Self.prefix.count).split(separator: ".")
+        guard parts.count == 2, let node = UInt32(parts[0]), let id = UInt64(parts[1], radix: 36) else { return nil }
+        self.init(node: node, id: id)
+    }
+
+    /// Nil if a routing key is no address. Only the default exchange takes addresses.
+    init?(key: some Collection<UInt8>, of exchange: Exchange) {
+        guard exchange.name.isEmpty else { return nil }
+        self.init(String(decoding: key, as: UTF8.self))
+    }
+
+    /// What the server of a request sees as `reply_to`.
+    var name: String { "\(Self.prefix)\(node).\(String(id, radix: 36))" }
+}
+
+/// Requests and replies without a declared queue (RabbitMQ, "Direct Reply-to").
+///
+/// Replies wait in a reply queue until the channel has room. Only its node knows that queue: it is in no list, in no
+/// virtual host's table and not in the metadata, and it ends with its consumer. Other nodes reach it over a relay.
+extension Channel {
+    /// Starts the consumer of `DirectReplyTo.name`.
+    func consumeReplies(_ consume: BasicConsume) throws(ProtocolException) {
+        guard consume.noAck else { throw ProtocolException(.preconditionFailed, "reply consumer cannot acknowledge") }
+        guard replyQueue == nil else { throw ProtocolException(.preconditionFailed, "reply consumer already set") }
+        let queue = Queue(at: ReplyAddress(on: node), in: connection.virtualHost, node: node)
+        node.topology.addUnlisted(queue)
+        replyQueue = queue
+        let consumer = Consumer(consume, channel: self, queue: queue, prefetch: 0)
+        reply(to: .basicConsume(consume), .consuming(consumer, queue), noWait: consume.noWait)
+    }
+}
+
+extension Node {
+    /// Gives a message to the channels at the addresses of its route, or to their nodes. The caller keeps its reference
+    /// to the record.
+    func deliverReplies(of publish: Publish) {
+        guard let record = publish.message.record else { return }
+        for address in publish.route.replies {
+            guard let queue = replyQueue(at: address, in: publish.route.virtualHost) else { continue }
+            if let relayed = queue.relayed {
+                relayed.notify(record, publish.message, to: [queue])
+            } else {
+                waitingReplies.append(record, to: queue)
+            }
+        }
+    }
+
+    /// The consumer of a reply queue has ended.
+    func endReplies(to queue: Queue) {
+        waitingReplies.forget(queue)
+        _ = retire(queue)
+        // Relays of other nodes have cached routes to the queue.
+        topology.invalidateRoutes()
+    }
+
+    /// Answers a `queue.declare` of an address, by which a server asks whether its client is still there. The name alone
+    /// can always be declared: some libraries declare each queue that they consume.
+    func declareReplies(
+        _ request: Request, _ name: String, from origin: Origin, in host: VirtualHost
+    ) throws(ProtocolException) -> Answer? {
+        let isThere = Answer.declared(queue: name, messages: 0, consumers: 1)
+        guard name != DirectReplyTo.name else { return isThere }
+        guard let queue = ReplyAddress(name).flatMap({ replyQueue(at: $0, in: host) }) else {
+            throw .noQueue(name, host.name)
+        }
+        return queue.isLocal ? isThere : try queue.carryOut(request, from: origin)
+    }
+
+    /// The reply queue at an address. For another node it is made for this one use: only that node knows whether it exists.
+    func replyQueue(at address: ReplyAddress, in host: VirtualHost) -> Queue? {
+        guard address.node != number else {
+            return queue(id: address.id).flatMap { $0.virtualHost === host ? $0 : nil }
+        }
+        guard cluster?.peersUp.contains(address.node) == true else { return nil }
+        return Queue(at: address, in: host, node: self)
+    }
+}
+
+extension Queue {
+    fileprivate convenience init(at address: ReplyAddress, in host: VirtualHost, node: Node) {
+        var settings = QueueDefinition()
+        if address.node != node.number { settings.home = QueueHome(node: address.node, incarnation: 0) }
+        self.init(id: address.id, name: address.name, virtualHost: host, settings: settings, node: node)
+    }
+
+    /// Whether it is the reply queue of a channel.
+    var isForReplies: Bool { id & ReplyAddress.idBits == ReplyAddress.idBits }
+}

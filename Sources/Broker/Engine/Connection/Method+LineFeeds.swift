@@ -1,0 +1,32 @@
+internal import WarrenAMQP
+
+extension Method {
+    /// The method without carriage returns and line feeds in the names that it declares, deletes, binds or unbinds.
+    /// RabbitMQ takes them out there, and nowhere else (`rabbit_channel`).
+    var withoutLineFeeds: Method {
+        switch self {
+        case .queueDeclare(let method): .queueDeclare(stripped(method, \.queue))
+        case .queueDelete(let method): .queueDelete(stripped(method, \.queue))
+        case .queueBind(let method): .queueBind(stripped(method, \.queue, \.exchange))
+        case .queueUnbind(let method): .queueUnbind(stripped(method, \.queue, \.exchange))
+        case .exchangeDeclare(let method): .exchangeDeclare(stripped(method, \.exchange))
+        case .exchangeDelete(let method): .exchangeDelete(stripped(method, \.exchange))
+        case .exchangeBind(let method): .exchangeBind(stripped(method, \.source, \.destination))
+        case .exchangeUnbind(let method): .exchangeUnbind(stripped(method, \.source, \.destination))
+        default: self
+        }
+    }
+
+    private func stripped<Payload>(_ method: Payload, _ names: WritableKeyPath<Payload, String>...) -> Payload {
+        var method = method
+        for name in names { method[keyPath: name] = method[keyPath: name].withoutLineFeeds }
+        return method
+    }
+}
+
+extension String {
+    /// A name of a queue or an exchange as a declaration makes it.
+    var withoutLineFeeds: String {
+        String(decoding: utf8.filter { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }, as: UTF8.self)
+    }
+}

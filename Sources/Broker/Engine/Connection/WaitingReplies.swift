@@ -1,0 +1,63 @@
+internal import WarrenJournal
+
+/// Bounds the memory of the direct replies that wait on a node.
+///
+/// Nothing moves replies to the disk, so clients that read none would block all publishers. Above `Limits.repliesPart`
+/// the node drops replies, first those of the client that has been behind for the longest time.
+final class WaitingReplies {
+    /// Unowned: the node outlives everything it owns.
+    private unowned(unsafe) let node: Node
+    /// By the ids of reply queues: when a reply last found the queue empty.
+    private var behindSince: [UInt64: Instant] = [:]
+    /// Memory of the replies at the last count, and of all that have come since.
+    private var bytesAtMost = 0
+    private var isDropping = false
+
+    init(node: Node) { self.node = node }
+
+    private var maxBytes: Int { node.configuration.memoryLimit / Limits.repliesPart }
+
+    /// The reply queues that have replies, the one that has been behind for the longest time first.
+    var queues: [Queue] {
+        // order-free: sorted below
+        let behind = behindSince.filter { node.queue(id: $0.key)?.readyCount ?? 0 > 0 }
+        return behind.sorted { ($0.value, $0.key) < ($1.value, $1.key) }.compactMap { node.queue(id: $0.key) }
+    }
+
+    /// Appends a reply to a queue on this node, with a reference of its own to the record.
+    func append(_ record: RecordPosition, to queue: Queue) {
+        // The entry counts all memory of the reply as its body: a reply may have large properties, or no body at all.
+        let shape = node.store.shape(of: record)
+        let bytes = shape.bodyOffset + shape.bodyBytes + MemoryLayout<QueueEntry>.stride
+        if queue.readyCount == 0 { behindSince[queue.id] = node.now }
+        node.store.memory.retain(record)
+        queue.enqueue(record, bodyBytes: UInt32(clamping: bytes), flags: 0, expiry: QueueEntry.never)
+        bytesAtMost += bytes
+        guard bytesAtMost > maxBytes, !isDropping else { return }
+        isDropping = true
+        node.later(.control { [self] _ in dropSome() })
+    }
+
+    func forget(_ queue: Queue) { behindSince[queue.id] = nil }
+
+    /// Drops a slice of replies; returns whether the others fit. It leaves an eighth free, so that counts stay rare.
+    private func dropSome() -> Bool {
+        let waiting = queues.compactMap(\.classic)
+        var budget = Limits.sliceEntries
+        // A client that reads gets its reply, however large that is.
+        for classic in waiting where budget > 0 { classic.deliverWaiting(budget: &budget) }
+        bytesAtMost = waiting.reduce(0) { $0 + $1.readyBytes }
+        let target = maxBytes - maxBytes / 8
+        budget = Limits.sliceEntries
+        for classic in waiting {
+            while bytesAtMost > target, budget > 0, let entry = classic.removeFirst() {
+                bytesAtMost -= Int(entry.bodyBytes)
+                budget -= 1
+                node.statistics.messages.dropUnroutable &+= 1
+                node.drop(entry, of: classic.queue)
+            }
+        }
+        isDropping = bytesAtMost > target
+        return !isDropping
+    }
+}

@@ -1,0 +1,98 @@
+internal import WarrenManagementModel
+
+/// Changes and requests of the control plane, carried out in their order, a slice at a time. The steps of a slice begin in
+/// one tick, so that they share a write to the disk. The next slice waits for their answers, and the first failure ends
+/// the sequence.
+final class ChangeSequence {
+    enum Step {
+        case change(TopologyChange)
+        case request(Request, vhost: String)
+    }
+
+    /// No slice has steps of two stages: in a cluster, a request is checked before the ones before it are applied.
+    private var stages: ArraySlice<ArraySlice<Step>>
+    /// The user who asks, for the log.
+    private let user: String?
+    /// The request of the control plane that gets the answer.
+    private let request: UInt64
+    /// The id of an import that the nodes have not been told the end of, and when to tell them next that it goes on.
+    private var importID: ImportID?
+    private var remindAt = Instant(nanoseconds: 0)
+    private var result = Answer.done
+
+    /// Begins the sequence, and calls `completed` on the loop with `.done` or the first failure. During an import all
+    /// nodes hold their queues' limits back; see `Node.areLimitsFinal`.
+    static func run(
+        _ stages: [[Step]], isImport: Bool = false, by user: String? = nil, in node: Node,
+        completed: @escaping (Answer) -> Void
+    ) {
+        let sequence = ChangeSequence(stages, by: user, request: node.expectAnswer(completed))
+        if isImport { sequence.importID = ImportID(node: node.number, request: sequence.request) }
+        sequence.proceed(in: node)
+    }
+
+    private init(_ stages: [[Step]], by user: String?, request: UInt64) {
+        self.stages = stages.filter { !$0.isEmpty }.map { $0[...] }[...]
+        self.user = user
+        self.request = request
+    }
+
+    private func proceed(in node: Node) {
+        // A node that stops has answered already.
+        guard !node.isShuttingDown else { return }
+        guard let slice = nextSlice(in: node) else { return node.answerControl(request, result) }
+        var waiting = slice.count
+        func answered(_ answer: Answer) {
+            if case (.done, .failed) = (result, answer) { (result, stages) = (answer, []) }
+            waiting -= 1
+            guard waiting == 0 else { return }
+            node.later(
+                .control { [self] node in
+                    proceed(in: node)
+                    return true
+                })
+            node.wakeUnlessTicking()
+        }
+        for step in slice {
+            switch step {
+            case .request(let request, let vhost): node.request(request, in: vhost, completed: answered)
+            case .change(let change):
+                node.change(change) { [user] answer in
+                    if case .done = answer, let event = change.event(by: user) { node.report(event) }
+                    answered(answer)
+                }
+            }
+        }
+    }
+
+    private func nextSlice(in node: Node) -> ArraySlice<Step>? {
+        guard let stage = stages.first else {
+            return importID.take().map { [.change(.importing($0, isOver: true))] }
+        }
+        if let importID, remindAt <= node.now {
+            remindAt = node.now.advanced(milliseconds: Limits.importMilliseconds / 4)
+            return [.change(.importing(importID, isOver: false))]
+        }
+        let slice = stage.prefix(node.slice(Limits.changesPerSlice))
+        if slice.count == stage.count {
+            stages.removeFirst()
+        } else {
+            stages[stages.startIndex] = stage.dropFirst(slice.count)
+        }
+        return slice
+    }
+}
+
+extension TopologyChange {
+    /// The line for the log if it changes who may do what.
+    fileprivate func event(by user: String?) -> BrokerEvent? {
+        let (id, isRemoved): (Setting.ID, Bool)
+        switch self {
+        case .setSetting(let setting): (id, isRemoved) = (setting.id, false)
+        case .clearSetting(let cleared): (id, isRemoved) = (cleared, true)
+        default: return nil
+        }
+        guard [.user, .permission, .topicPermission].contains(id.kind) else { return nil }
+        return .accessChanged(id.description, isRemoved: isRemoved, by: user)
+    }
+}

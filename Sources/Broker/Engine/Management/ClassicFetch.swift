@@ -1,0 +1,131 @@
+internal import WarrenAMQP
+internal import WarrenJournal
+internal import WarrenManagementModel
+
+/// Reads messages from the head of a classic queue for the management API, one slice per tick.
+final class ClassicFetch {
+    private let queue: Queue
+    private let classic: ClassicQueue
+    private let count: Int
+    private let mode: AckMode
+    private let truncate: Int?
+    private var taken: [QueueEntry] = []
+    private(set) var messages: [FetchedMessage] = []
+    private var fetchedBytes = 0
+
+    init(_ classic: ClassicQueue, count: Int, mode: AckMode, truncate: Int?) {
+        self.classic = classic
+        queue = classic.queue
+        self.count = count
+        self.mode = mode
+        self.truncate = truncate.map { max(0, $0) }
+    }
+
+    /// Reads and settles the messages. `completed` is called with them on the loop.
+    func begin(
+        in node: Node, _ completed: @escaping (Result<[FetchedMessage], ProtocolException>) -> Void
+    ) {
+        // A client's `get` counts as use of the queue, and its answer waits until the first message can be taken.
+        node.request(.get(queue: queue.name, noAck: false), in: queue.virtualHost.name) { [self] answer in
+            switch answer {
+            case .got(let first, let source):
+                source.putBack(first)
+                if fetchSome(in: node) { return completed(.success(messages)) }
+                node.later(
+                    .control { [self] node in
+                        guard fetchSome(in: node) else { return false }
+                        completed(.success(messages))
+                        return true
+                    })
+            case .failed(let exception): completed(.failure(exception))
+            default: completed(.success([]))
+            }
+        }
+    }
+
+    /// Reads one slice; returns whether all messages have been read and settled.
+    func fetchSome(in node: Node) -> Bool {
+        var bytes = Limits.outboundBytesPerTick
+        // After a disk failure or during shutdown, pending reads never complete. Another node may lead the queue by now.
+        let isOver = node.store.failure != nil || node.isShuttingDown || queue.isDeleted || !queue.isLocal
+        while !isOver, messages.count < count, fetchedBytes < Limits.fetchedBodyBytes {
+            guard let entry = classic.popFirst() else {
+                // The next message is still being read back from the journal, or expired ones before it took the slice.
+                // Copying to a new mirror is not waited for: it may wait for the messages that are held here.
+                if classic.readyCount > 0, !classic.isHeldBack { return false }
+                break
+            }
+            guard node.hasBody(entry, upTo: truncate) else {
+                queue.putBack(entry)
+                return false
+            }
+            let message = node.message(entry, in: queue, truncate: truncate)
+            messages.append(message)
+            fetchedBytes += message.payload.count
+            if entry.isRedelivered {
+                queue.counters.redeliver &+= 1
+                node.statistics.messages.redeliver &+= 1
+            }
+            switch mode {
+            case .remove, .rejectRemove:
+                queue.counters.getNoAck &+= 1
+                node.statistics.messages.getNoAck &+= 1
+                if mode == .remove { node.drop(entry, of: queue) } else { node.reject(entry, of: queue) }
+            case .requeue, .rejectRequeue:
+                queue.counters.get &+= 1
+                node.statistics.messages.get &+= 1
+                node.noteDelivered(entry, of: queue)
+                taken.append(entry)
+                // A mirror that joins before the message is put back lacks it, and must know that.
+                queue.pendingGets += 1
+            }
+            bytes -= message.payload.count + 256
+            if bytes <= 0 { return false }
+        }
+        queue.pendingGets -= taken.count
+        for entry in taken { queue.requeue(entry) }
+        taken = []
+        return true
+    }
+}
+
+extension Node {
+    /// Whether the first `limit` bytes of a body are in memory; starts to read back missing chunks.
+    fileprivate func hasBody(_ entry: QueueEntry, upTo limit: Int?) -> Bool {
+        let shape = store.shape(of: entry.record)
+        guard shape.isChunked else { return true }
+        let wanted = min(shape.bodyBytes, limit ?? shape.bodyBytes)
+        for index in 0..<MessageRecord.chunkCount(wanted) {
+            guard store.bodies.chunkMemory(index, of: entry.record, shape, ready: { _ in }) != nil else { return false }
+        }
+        return true
+    }
+
+    func message(_ entry: QueueEntry, in queue: Queue, truncate: Int?) -> FetchedMessage {
+        let bytes = UnsafeRawPointer(store.memory.bytes(of: entry.record))
+        let shape = MessageRecord.shape(of: bytes)
+        let key = PublishMethod(key: UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: shape.keyBytes))
+        let header = UnsafeRawBufferPointer(start: bytes + shape.headerOffset, count: shape.headerBytes)
+        let wanted = min(shape.bodyBytes, truncate ?? shape.bodyBytes)
+        var payload: [UInt8] = []
+        payload.reserveCapacity(wanted)
+        if shape.isChunked {
+            while payload.count < wanted {
+                let index = payload.count / Limits.chunkBytes
+                // `hasBody` has made sure that this chunk is in memory.
+                guard let chunk = MessageRecord.chunk(index, of: bytes, shape).memory else { break }
+                let part = min(Limits.chunkBytes, wanted - payload.count)
+                payload += UnsafeRawBufferPointer(start: UnsafeRawPointer(store.memory.bytes(of: chunk)), count: part)
+            }
+        } else {
+            payload += UnsafeRawBufferPointer(start: bytes + shape.bodyOffset, count: wanted)
+        }
+        // The header was validated when the message was published.
+        let properties = (try? ContentHeader(decoding: header))?.properties
+        return FetchedMessage(
+            exchange: key.map { String(decoding: $0.exchange, as: UTF8.self) } ?? "",
+            routingKey: key.map { String(decoding: $0.routingKey, as: UTF8.self) } ?? "",
+            redelivered: entry.isRedelivered, payload: payload, payloadBytes: shape.bodyBytes,
+            properties: properties?.json ?? [:], messagesLeft: queue.readyCount)
+    }
+}

@@ -1,0 +1,257 @@
+internal import WarrenAMQP
+internal import WarrenAuth
+internal import WarrenManagementModel
+internal import WarrenPattern
+
+/// The steps that add definitions to a broker. Making them checks every item, so that a file with a mistake changes
+/// nothing.
+struct DefinitionsImport {
+    typealias Step = ChangeSequence.Step
+
+    /// The exchanges and queues that a vhost has, or will have.
+    private struct Contents {
+        var exchanges = NameTable<ExchangeKind>()
+        /// Whether each queue is exclusive.
+        var queues = NameTable<Bool>()
+        /// The queues from before the import, which may have messages.
+        var present: [QueueInfo] = []
+        /// The limit of queues and the default type that hold while the queues are declared.
+        var queueLimit: Int?
+        var isQuorumByDefault = false
+    }
+
+    /// When a policy is set, in the order of the cases.
+    private enum Turn {
+        /// Before the declarations: it can cost no message, and new queues need it from their first moment.
+        case early
+        /// After the bindings, because it may send messages along them.
+        case late
+        /// After the other policies, because it gives up queues that those may take over.
+        case last
+    }
+
+    /// Users, vhosts, permissions and parameters.
+    private var first: [TopologyChange] = []
+    /// Policies and operator policies.
+    private var policies: [(change: TopologyChange, policy: Policy, turn: Turn)] = []
+    /// The exchanges and queues that are not there yet.
+    private var declarations: [Step] = []
+    private var bindings: [Step] = []
+    /// Limits and default queue types. They come last: the definitions may hold queues from before these were set.
+    private var last: [TopologyChange] = []
+    /// The vhost that everything goes into; nil if each item names its own.
+    private let target: String?
+    private var vhosts = NameTable<Contents>()
+
+    /// Throws `EndpointError.refused` for the first item that cannot be added, with a reason that names the item.
+    init(
+        _ definitions: BrokerDefinitions, into target: String?, settings: SettingsCopy, queues: [QueueInfo],
+        exchanges: [ExchangeInfo]
+    ) throws(EndpointError) {
+        self.target = target
+        // order-free: an array
+        for exchange in exchanges {
+            vhosts[exchange.vhost, default: Contents()].exchanges[exchange.name] =
+                exchange.type.flatMap(ExchangeKind.init)
+        }
+        for queue in queues {
+            vhosts[queue.vhost]?.queues[queue.name] = queue.exclusive == true
+            vhosts[queue.vhost]?.present.append(queue)
+        }
+        let present = settings.list([.vhost, .vhostLimit], vhost: target)
+        for vhost in present.vhosts {
+            vhosts[vhost.name]?.isQuorumByDefault = vhost.defaultQueueType == QuorumSettings.type
+        }
+        for limit in present.vhostLimits where limit.name == LimitInfo.queues && limit.value >= 0 {
+            vhosts[limit.owner]?.queueLimit = limit.value
+        }
+        do throws(EndpointError) {
+            try addSettings(of: definitions, to: settings)
+            for policy in definitions.policies ?? [] { try add(policy) }
+            for exchange in definitions.exchanges ?? [] { try add(exchange: exchange) }
+            for queue in definitions.queues ?? [] { try add(queue: queue) }
+            for binding in definitions.bindings ?? [] { try add(binding) }
+        } catch .refused(let item, let reason) {
+            throw .refused("the definitions", reason: "\(item): \(reason)")
+        } catch .notFound(let item) {
+            throw .refused("the definitions", reason: "\(item) is neither in the definitions nor in the broker")
+        }
+    }
+
+    /// The steps in the order that risks least if the import is cut short. A policy comes after the exchanges that it may
+    /// send messages to, and after the policies that override it. Operator policies only lower limits, so they follow.
+    var stages: [[Step]] {
+        let sorted = policies.sorted { one, other in
+            switch (one.change, other.change) {
+            case (.setPolicy, .setSetting): true
+            case (.setSetting, .setPolicy): false
+            default: one.policy.rank < other.policy.rank
+            }
+        }
+        // Each policy is a stage of its own: after an election a cluster may apply the changes of one slice in any order.
+        func stages(_ turn: Turn) -> [[Step]] { sorted.filter { $0.turn == turn }.map { [.change($0.change)] } }
+        let before: [[Step]] = [first.map(Step.change)] + stages(.early)
+        let after: [[Step]] = stages(.late) + stages(.last) + [last.map(Step.change)]
+        return before + [declarations, bindings] + after
+    }
+
+    /// Whether an exchange of this name belongs to the broker.
+    static func isReserved(_ name: String) -> Bool { name.isEmpty || name.hasPrefix("amq.") }
+
+    /// Whether a broker has named this queue for one client. An import skips it, as RabbitMQ's does.
+    private static func isServerNamed(_ queue: String) -> Bool { queue.hasPrefix("amq.") }
+
+    // MARK: Settings
+
+    private mutating func addSettings(of definitions: BrokerDefinitions, to copy: SettingsCopy) throws(EndpointError) {
+        var settings = target == nil ? Self.settings(of: definitions) : []
+        // A user of the configuration is not stored: it would stay an administrator that no list shows.
+        settings.removeAll {
+            ($0.id.kind == .user || $0.id.kind.belongsToUser) && copy.users.user(named: $0.id.name) != nil
+        }
+        let own = VirtualHost(name: "").sortedExchanges
+        for vhost in settings.vhosts where vhosts[vhost.name] == nil {
+            for exchange in own {
+                vhosts[vhost.name, default: Contents()].exchanges[exchange.name] = exchange.settings.kind
+            }
+        }
+        for parameter in definitions.parameters ?? [] {
+            settings += try parameter.settings(in: try vhost(parameter.vhost, of: "parameter '\(parameter.name)'"))
+        }
+        for setting in try EmbeddedEndpoint.checked(settings, copy) {
+            switch setting {
+            case .vhost(let vhost):
+                if !copy.has(vhost: vhost.name) { first.append(.setSetting(.vhost(VhostMetadata(name: vhost.name)))) }
+                // RabbitMQ 3.10 writes only the names of vhosts: that must not remove a description.
+                if !vhost.isPlain { last.append(.setSetting(setting)) }
+            case .vhostLimit: last.append(.setSetting(setting))
+            case .operatorPolicy(let info): add(.setSetting(setting), of: try Policy(info), in: info.vhost)
+            default: first.append(.setSetting(setting))
+            }
+        }
+    }
+
+    /// The settings that only the definitions of a whole broker have.
+    private static func settings(of definitions: BrokerDefinitions) -> [Setting] {
+        // Before 3.6 RabbitMQ had only MD5, and did not name it (RabbitMQ, "Credentials and Passwords").
+        let version = definitions.rabbitVersion?.split(separator: ".").compactMap { Int($0) } ?? []
+        let isMD5 = version.count >= 2 && version.lexicographicallyPrecedes([3, 6])
+        var settings: [Setting] = []
+        for var user in definitions.users ?? [] {
+            if isMD5, user.hashingAlgorithm == nil { user.hashingAlgorithm = PasswordHash.Algorithm.md5.rawValue }
+            settings.append(.user(user))
+            for (name, value) in user.limits.sorted(by: { $0.key < $1.key }) {
+                settings.append(.userLimit(LimitInfo(owner: user.name, name: name, value: value)))
+            }
+        }
+        settings += (definitions.vhosts ?? []).map(Setting.vhost)
+        settings += (definitions.permissions ?? []).map(Setting.permission)
+        settings += (definitions.topicPermissions ?? []).map(Setting.topicPermission)
+        return settings + (definitions.globalParameters ?? []).map(Setting.globalParameter)
+    }
+
+    // MARK: Topology
+
+    /// The vhost that an item goes into.
+    private func vhost(_ named: String?, of item: String) throws(EndpointError) -> String {
+        guard let name = target ?? named else { throw .refused(item, reason: "it names no vhost") }
+        guard vhosts[name] != nil else { throw .notFound("vhost '\(name)'") }
+        return name
+    }
+
+    private mutating func add(_ policy: BrokerDefinitions.Policy) throws(EndpointError) {
+        let info = PolicyInfo(
+            vhost: try vhost(policy.vhost, of: "policy '\(policy.name)'"), name: policy.name, pattern: policy.pattern,
+            appliesTo: policy.appliesTo ?? "all", priority: policy.priority ?? 0, definition: policy.definition)
+        let checked = try Policy(checking: info)
+        add(.setPolicy(virtualHost: info.vhost, checked), of: checked, in: info.vhost)
+    }
+
+    private mutating func add(_ change: TopologyChange, of policy: Policy, in vhost: String) {
+        let present = vhosts[vhost]?.present ?? []
+        var (budget, turn) = (Pattern.Budget(), Turn.early)
+        let pattern = try? Pattern(policy.pattern)
+        // A pattern that reaches the limit may match.
+        if present.contains(where: { (try? pattern?.matches($0.name, budget: &budget)) != false }) {
+            let onlyPlaces = policy.definition.pairs.allSatisfy {
+                $0.name.hasPrefix("ha-") || $0.name.hasSuffix("-locator")
+            }
+            if !onlyPlaces { turn = .late }
+        } else if present.contains(where: { $0.policy === policy.name || $0.operatorPolicy === policy.name }) {
+            turn = .last
+        } else if policy.definition[ExchangeArguments.alternate] != nil {
+            turn = .late
+        }
+        policies.append((change, policy, turn))
+    }
+
+    private mutating func add(exchange: BrokerDefinitions.Declaration) throws(EndpointError) {
+        let (name, vhost) = (exchange.name, try vhost(exchange.vhost, of: "exchange '\(exchange.name)'"))
+        guard !Self.isReserved(name), vhosts[vhost]?.exchanges[name] == nil else { return }
+        let item = EmbeddedEndpoint.title(exchange: name, vhost)
+        try EmbeddedEndpoint.check(name: name, of: item)
+        let flags = ExchangeFlags(
+            isDurable: exchange.durable, isAutoDelete: exchange.autoDelete, isInternal: exchange.internal ?? false,
+            arguments: try FieldTable(exchange.arguments, about: item))
+        let type = exchange.type ?? ""
+        guard let kind = ExchangeKind(rawValue: type) else {
+            throw .refused(item, reason: "unknown exchange type '\(type)'")
+        }
+        if let alternate = flags.arguments[ExchangeArguments.alternate], alternate.text == nil {
+            throw .refused(item, reason: "'\(ExchangeArguments.alternate)' must be a name")
+        }
+        vhosts[vhost]?.exchanges[name] = kind
+        declarations.append(
+            .request(.declareExchange(name: name, type: type, settings: flags, passive: false), vhost: vhost))
+    }
+
+    private mutating func add(queue: BrokerDefinitions.Declaration) throws(EndpointError) {
+        let (name, vhost) = (queue.name, try vhost(queue.vhost, of: "queue '\(queue.name)'"))
+        guard !Self.isServerNamed(name), vhosts[vhost]?.queues[name] == nil else { return }
+        let item = EmbeddedEndpoint.title(queue: name, vhost)
+        guard (1...255).contains(name.utf8.count) else { throw .refused(item, reason: "a name has 1 to 255 bytes") }
+        var definition = QueueDefinition(
+            isDurable: queue.durable, isAutoDelete: queue.autoDelete,
+            arguments: try FieldTable(queue.arguments, about: item))
+        if vhosts[vhost]?.isQuorumByDefault == true, definition.takesDefaultType { definition.makeQuorum() }
+        do throws(ProtocolException) {
+            try QueueArguments.check(definition, queue: name, virtualHost: vhost)
+            if let limit = vhosts[vhost]?.queueLimit, vhosts[vhost]?.queues.count ?? 0 >= limit {
+                throw .queueLimit(limit, name, vhost)
+            }
+        } catch {
+            throw .refused(item, reason: error.explanation)
+        }
+        vhosts[vhost]?.queues[name] = false
+        declarations.append(.request(.declareQueue(name: name, settings: definition, passive: false), vhost: vhost))
+    }
+
+    private mutating func add(_ binding: BrokerDefinitions.Binding) throws(EndpointError) {
+        let vhost = try vhost(binding.vhost, of: "a binding of exchange '\(binding.source)'")
+        let info = BindingInfo(
+            vhost: vhost, source: binding.source, destination: binding.destination,
+            destinationType: binding.destinationType, routingKey: binding.routingKey, arguments: binding.arguments)
+        let item = try EmbeddedEndpoint.resource(of: info)
+        let wanted = try Binding(info, about: item)
+        guard let kind = vhosts[vhost]?.exchanges[info.source] else {
+            throw .notFound(EmbeddedEndpoint.title(exchange: info.source, vhost))
+        }
+        switch wanted.destination {
+        case .exchange(let name):
+            if vhosts[vhost]?.exchanges[name] == nil { throw .notFound(EmbeddedEndpoint.title(exchange: name, vhost)) }
+        case .queue(let name):
+            guard let isExclusive = vhosts[vhost]?.queues[name] else {
+                // RabbitMQ fails here, and so refuses its own export (findings/definitions-bind-skipped-queue.sh).
+                if Self.isServerNamed(name) { return }
+                throw .notFound(EmbeddedEndpoint.title(queue: name, vhost))
+            }
+            if isExclusive { throw .refused(item, reason: ProtocolException.locked(name, vhost).explanation) }
+        }
+        do throws(ProtocolException) {
+            if kind == .headers { try HeadersMatch.check(wanted.arguments) }
+        } catch {
+            throw .refused(item, reason: error.explanation)
+        }
+        bindings.append(.request(.bind(exchange: info.source, wanted), vhost: vhost))
+    }
+}

@@ -1,0 +1,180 @@
+internal import WarrenManagementModel
+
+/// Combines the answers of several nodes into one.
+extension EmbeddedEndpoint {
+    /// Asks all nodes that know the cluster's objects in parallel, or the single node. Returns the answers in the order
+    /// of the nodes; a node that stops meanwhile is left out. Only questions about the nodes themselves go to those that
+    /// are starting too.
+    func askAll<Value: Sendable>(
+        evenStarting: Bool = false,
+        _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
+    ) async throws(EndpointError) -> [Value] {
+        guard let cluster else { return [try await ask(nil, work)] }
+        let all = cluster.members
+        let members = all.filter { evenStarting ? $0.isReachable : $0.knowsObjects }
+        // If the endpoint's own node cannot answer, say so; the other nodes' answers would hide it.
+        if let own = all.first(where: { $0.name == address }), !members.contains(where: { $0.name == address }) {
+            throw own.isReachable ? starting : stopped
+        }
+        let answers = await withTaskGroup(of: (Int, Value?).self) { group in
+            for (place, member) in members.enumerated() {
+                group.addTask { (place, await member.loop.ask(work)) }
+            }
+            var answers = [Value?](repeating: nil, count: members.count)
+            for await (place, answer) in group { answers[place] = answer }
+            return answers.compactMap { $0 }
+        }
+        guard answers.isEmpty else { return answers }
+        throw cluster.members.contains(where: \.isReachable) ? starting : .unreachable(address, reason: "no node runs")
+    }
+
+    /// Asks all nodes about objects. Which ones exist is said by `known`: the answer of the endpoint's own node, or else of
+    /// the node with the newest metadata. A node in a minority may have missed changes.
+    func askAboutObjects<Value: Sendable>(
+        _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value) -> Void) -> Void
+    ) async throws(EndpointError) -> (known: Value, all: [Value], nodes: [String]) {
+        let answers: [(node: String, index: UInt64, value: Value)] = try await askAll { node, reply in
+            let (name, index) = (node.configuration.name, node.topology.index)
+            work(node) { reply((name, index, $0)) }
+        }
+        guard let known = answers.first(where: { $0.node == address }) ?? answers.max(by: { $0.index < $1.index })
+        else { throw stopped }
+        return (known.value, answers.map(\.value), answers.map(\.node))
+    }
+
+    /// The loop of the node with this name; nil if the node is not reachable, or is starting.
+    func reachableLoop(of name: String) -> (any NodeLoop)? {
+        cluster?.members.first { $0.name == name && $0.knowsObjects }?.loop
+    }
+
+    /// The loop of a queue's home node or leader; nil without a cluster or a known leader.
+    func home(of queue: String, _ vhost: String) async throws(EndpointError) -> (any NodeLoop)? {
+        guard cluster != nil else { return nil }
+        let found: (name: String?, isQuorum: Bool)?? = try await ask { node, reply in
+            guard let queue = node.topology.virtualHosts[vhost]?.queuesByName[queue] else { return reply(.some(nil)) }
+            let isKnown = !queue.settings.isQuorum || node.quorum.member(queue.id)?.leader != nil
+            reply((isKnown ? node.homeName(of: queue) : nil, queue.settings.isQuorum))
+        }
+        let resource = Self.title(queue: queue, vhost)
+        guard let known = found ?? nil else { throw .notFound(resource) }
+        // A node that is no member of the queue does not know its leader.
+        let led = known.name == nil ? try await quorumQueue(QueueID(vhost: vhost, name: queue))?.leader : nil
+        guard let name = known.name ?? led else { return nil }
+        if let loop = reachableLoop(of: name) { return loop }
+        if known.isQuorum { throw .refused(resource, reason: "its leader's node '\(name)' is down or inaccessible") }
+        throw .refused(
+            resource,
+            reason: "home node '\(name)' of durable queue '\(queue)' in vhost '\(vhost)' is down or inaccessible")
+    }
+
+    // MARK: Lists
+
+    /// A queue whose contents no reachable node knows.
+    static func placeholder(_ info: QueueInfo, isUp: Bool) -> QueueInfo {
+        var info = info
+        info.state = isUp ? nil : "down"
+        return info
+    }
+
+    /// A quorum queue as its leader describes it, or a follower if there is no leader; nil if no member runs.
+    func quorumQueue(_ id: QueueID) async throws(EndpointError) -> QueueInfo? {
+        let views: [(knowledge: QueueKnowledge, info: QueueInfo)?] = try await askAll { node, reply in
+            guard let queue = node.topology.virtualHosts[id.vhost]?.queuesByName[id.name] else {
+                return reply(.some(nil))
+            }
+            reply((node.knowledge(of: queue), node.info(of: queue)))
+        }
+        return views.compactMap { $0 }.filter { $0.knowledge > .nothing }.max { $0.knowledge < $1.knowledge }?.info
+    }
+
+    /// One queue as its home describes it.
+    func queue(
+        _ known: QueueInfo, at home: String, in cluster: any ClusterAccess
+    ) async throws(EndpointError) -> QueueInfo {
+        guard let loop = reachableLoop(of: home) else { return Self.placeholder(known, isUp: false) }
+        return try await queue(vhost: known.vhost, name: known.name, on: loop)
+    }
+
+    /// All nodes; a node that is down has only its name.
+    func nodes(of cluster: any ClusterAccess) async throws(EndpointError) -> [NodeInfo] {
+        let answers: [(info: NodeInfo, hears: [String])] = try await askAll(evenStarting: true) { node, reply in
+            reply((node.nodeInfo(), node.namesOfPeersUp))
+        }
+        let running = answers.map(\.info.name)
+        return cluster.members.map { member in
+            guard let answer = answers.first(where: { $0.info.name == member.name }) else {
+                var info = NodeInfo(name: member.name)
+                info.running = false
+                return info
+            }
+            var info = answer.info
+            info.partitions = running.filter { $0 != member.name && !answer.hears.contains($0) }
+            return info
+        }
+    }
+
+    // MARK: Sums
+
+    /// The overview of one node with all listeners, plus the counts of the other nodes among `parts`.
+    func combined(_ known: Overview, _ parts: [Overview]) -> Overview {
+        var whole = known
+        for part in parts where part.node != known.node {
+            whole.queueTotals = whole.queueTotals.adding(part.queueTotals)
+            whole.messageStats = whole.messageStats.adding(part.messageStats)
+            whole.objectTotals.connections = Self.sum(whole.objectTotals.connections, part.objectTotals.connections)
+            whole.objectTotals.channels = Self.sum(whole.objectTotals.channels, part.objectTotals.channels)
+            whole.objectTotals.consumers = Self.sum(whole.objectTotals.consumers, part.objectTotals.consumers)
+        }
+        whole.listeners = cluster?.members.flatMap(\.listeners) ?? listeners
+        return whole
+    }
+
+    private static func sum(_ one: Int?, _ other: Int?) -> Int? {
+        guard let one, let other else { return one ?? other }
+        return one + other
+    }
+
+    /// The known exchanges, with their message counts summed over the lists of all nodes.
+    static func combined(_ known: [ExchangeInfo], _ lists: [[ExchangeInfo]]) -> [ExchangeInfo] {
+        guard lists.count > 1 else { return known }
+        let parts = Dictionary(grouping: lists.joined(), by: \.id)
+        return known.map { exchange in
+            var exchange = exchange
+            let parts = parts[exchange.id] ?? []
+            exchange.publishIn = parts.map(\.publishIn).reduce(nil, Measured.sum)
+            exchange.publishOut = parts.map(\.publishOut).reduce(nil, Measured.sum)
+            return exchange
+        }
+    }
+
+    /// The known vhosts, with their message counts summed over the lists of all nodes.
+    static func combined(_ known: [VhostInfo], _ lists: [[VhostInfo]]) -> [VhostInfo] {
+        guard lists.count > 1 else { return known }
+        return known.map { vhost in
+            var vhost = vhost
+            let parts = lists.joined().filter { $0.name === vhost.name }
+            vhost.messages = parts.map(\.messages).reduce(nil, sum)
+            vhost.messagesReady = parts.map(\.messagesReady).reduce(nil, sum)
+            vhost.messagesUnacknowledged = parts.map(\.messagesUnacknowledged).reduce(nil, sum)
+            return vhost
+        }
+    }
+}
+
+/// How much a node knows about a queue's contents.
+enum QueueKnowledge: Comparable, Sendable {
+    /// The queue lives on other nodes.
+    case nothing
+    /// The node is a follower, in this term: its contents may lag behind the leader's.
+    case follows(UInt64)
+    /// The node is the home of a classic queue, or the quorum queue's leader in this term.
+    case tells(UInt64)
+}
+
+extension Node {
+    /// The names of the nodes that this one hears and that hear it.
+    fileprivate var namesOfPeersUp: [String] {
+        guard let cluster else { return [] }
+        return cluster.peersUp.map { cluster.configuration.names[Int($0) - 1] }
+    }
+}

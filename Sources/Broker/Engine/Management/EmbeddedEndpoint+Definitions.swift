@@ -1,0 +1,86 @@
+internal import WarrenAMQP
+internal import WarrenAuth
+package import WarrenManagementModel
+
+/// Exports and imports definitions.
+extension EmbeddedEndpoint {
+    /// The definitions of the broker, or of one vhost. Users of the configuration and their permissions are left out:
+    /// they belong to the broker's options.
+    /// - Throws: `notFound` if there is no such vhost; `unreachable` if the node has stopped.
+    package func definitions(vhost: String?) async throws(EndpointError) -> BrokerDefinitions {
+        let copy = try await settingsCopy()
+        let policies = try await policies(vhost: vhost)
+        let settings = copy.list(Setting.Kind.allCases, vhost: vhost).filter { setting in
+            let id = setting.id
+            return !(id.kind == .user || id.kind.belongsToUser) || copy.users.user(named: id.name) == nil
+        }
+        var definitions = BrokerDefinitions()
+        if vhost == nil {
+            definitions.users = settings.users
+            definitions.vhosts = settings.vhosts
+            definitions.permissions = settings.permissions
+            definitions.topicPermissions = settings.topicPermissions
+            definitions.globalParameters = settings.globalParameters
+        }
+        definitions.parameters = settings.parameters
+        definitions.policies = policies.map(BrokerDefinitions.Policy.init)
+        let declared = try await declared(vhost: vhost)
+        func named(_ own: String) -> String? { vhost == nil ? own : nil }
+        var exclusive: Set<QueueID> = []
+        definitions.queues = declared.queues.compactMap { queue in
+            guard queue.exclusive != true else {
+                exclusive.insert(queue.id)
+                return nil
+            }
+            return BrokerDefinitions.Declaration(
+                vhost: named(queue.vhost), name: queue.name, durable: queue.durable == true,
+                autoDelete: queue.autoDelete == true, arguments: queue.arguments)
+        }
+        definitions.exchanges = declared.exchanges.filter { !DefinitionsImport.isReserved($0.name) }.map { exchange in
+            BrokerDefinitions.Declaration(
+                vhost: named(exchange.vhost), name: exchange.name, type: exchange.type,
+                durable: exchange.durable == true, autoDelete: exchange.autoDelete == true, internal: exchange.internal,
+                arguments: exchange.arguments)
+        }
+        var bindings: [BindingInfo] = []
+        for exchange in declared.exchanges where !exchange.name.isEmpty {
+            do throws(EndpointError) {
+                bindings += try await self.bindings(.fromExchange(exchange.id))
+            } catch .notFound {
+                // Deleted since it was listed.
+            }
+        }
+        definitions.bindings =
+            bindings.filter {
+                $0.destinationType == .exchange || !exclusive.contains(QueueID(vhost: $0.vhost, name: $0.destination))
+            }
+            .map { BrokerDefinitions.Binding($0, vhost: named($0.vhost)) }
+        return definitions
+    }
+
+    /// Adds definitions; see `Configuring`. They are not subject to the permissions of the user.
+    /// - Throws: `notFound` if there is no such vhost; `refused` if a definition is invalid.
+    package func add(_ definitions: BrokerDefinitions, vhost: String?) async throws(EndpointError) {
+        let copy = try await settingsCopy()
+        if let vhost, !copy.has(vhost: vhost) { throw .notFound("vhost '\(vhost)'") }
+        let declared = try await declared(vhost: vhost)
+        let plan = try DefinitionsImport(
+            definitions, into: vhost, settings: copy, queues: declared.queues, exchanges: declared.exchanges)
+        _ = try await outcome(about: "the definitions") { [stages = plan.stages] node, completed in
+            ChangeSequence.run(stages, isImport: true, by: account?.user.name, in: node, completed: completed)
+        }
+    }
+
+    /// The queues and exchanges of a vhost, or of all, by vhost and name.
+    private func declared(
+        vhost: String?
+    ) async throws(EndpointError) -> (queues: [QueueInfo], exchanges: [ExchangeInfo]) {
+        var queues = QueuePageRequest(vhost: vhost)
+        var exchanges = ListRequest(vhost: vhost)
+        (queues.pageSize, exchanges.pageSize) = (.max, .max)
+        return (
+            try await self.queues(queues).items.sorted { $0.id < $1.id },
+            try await self.exchanges(exchanges).items
+        )
+    }
+}

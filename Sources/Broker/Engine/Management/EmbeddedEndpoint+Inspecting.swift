@@ -1,0 +1,158 @@
+internal import WarrenAMQP
+package import WarrenManagementModel
+
+/// Lists exchanges, bindings, connections, channels, consumers and vhosts.
+extension EmbeddedEndpoint {
+    /// One page of the exchanges, by vhost and name.
+    /// - Throws: `unreachable` if the node has stopped.
+    package func exchanges(_ request: ListRequest) async throws(EndpointError) -> Page<ExchangeInfo> {
+        let (known, lists, _) = try await askAboutObjects { node, reply in
+            reply(
+                node.topology.sortedVirtualHosts.filter { sees(contentsOf: $0.name) }.flatMap { host in
+                    host.sortedExchanges.map { node.info(of: $0, in: host) }
+                })
+        }
+        return request.page(of: Self.combined(known, lists), name: \.name, vhost: \.vhost)
+    }
+
+    /// The bindings of a queue or an exchange, the default exchange's first; or all bindings of a vhost, by exchange.
+    /// - Throws: `notFound` if there is no such queue or exchange; `unreachable` if the node has stopped.
+    package func bindings(_ scope: BindingScope) async throws(EndpointError) -> [BindingInfo] {
+        if case .all(let vhost) = scope { return try await allBindings(vhost) }
+        let found: [BindingInfo]?? = try await ask { node, reply in reply(.some(node.bindings(scope))) }
+        guard case .some(.some(let bindings)) = found else {
+            switch scope {
+            case .toQueue(let id): throw .notFound(Self.title(queue: id.name, id.vhost))
+            case .fromExchange(let id), .toExchange(let id): throw .notFound(Self.title(exchange: id.name, id.vhost))
+            case .all: return []
+            }
+        }
+        return bindings
+    }
+
+    /// Asks exchange by exchange, so that a long list does not block the node's loop.
+    private func allBindings(_ vhost: String?) async throws(EndpointError) -> [BindingInfo] {
+        var bindings: [BindingInfo] = []
+        var request = ListRequest(vhost: vhost)
+        while true {
+            let page = try await exchanges(request)
+            for exchange in page.items {
+                do throws(EndpointError) {
+                    bindings += try await self.bindings(.fromExchange(exchange.id))
+                } catch .notFound {
+                    // Deleted since it was listed.
+                }
+            }
+            guard page.page < page.pageCount else { return bindings }
+            request.page += 1
+        }
+    }
+
+    /// One page of the client connections, oldest first.
+    /// - Throws: `unreachable` if the node has stopped.
+    package func connections(_ request: ListRequest) async throws(EndpointError) -> Page<ConnectionInfo> {
+        let all: [[ConnectionInfo]] = try await askAll { node, reply in
+            var infos: [ConnectionInfo] = []
+            node.visitConnections({ infos.append(node.info(of: $0)) }, finished: { reply(infos) })
+        }
+        return request.page(of: all.joined().filter { sees(clientsOf: $0.user) }, name: \.name, vhost: \.vhost)
+    }
+
+    /// One page of the channels, by connection and number.
+    /// - Throws: `unreachable` if the node has stopped.
+    package func channels(_ request: ListRequest) async throws(EndpointError) -> Page<ChannelInfo> {
+        let all: [[ChannelInfo]] = try await askAll { node, reply in
+            var infos: [ChannelInfo] = []
+            node.visitChannels(
+                { infos.append(node.info(of: $0, withConsumers: false)) }, finished: { reply(infos) })
+        }
+        return request.page(of: all.joined().filter { sees(clientsOf: $0.user) }, name: \.name, vhost: \.vhost)
+    }
+
+    /// One channel with its consumers.
+    /// - Throws: `notFound` if there is no such channel; `forbidden` if the user may not see the channel.
+    package func channel(name: String) async throws(EndpointError) -> ChannelInfo {
+        let found: [ChannelInfo?] = try await askAll { node, reply in
+            for connection in node.clientConnections {
+                for channel in connection.sortedChannels where channel.name == name {
+                    return reply(.some(node.info(of: channel, withConsumers: true)))
+                }
+            }
+            reply(.some(nil))
+        }
+        guard let channel = found.compactMap({ $0 }).first else { throw .notFound("channel '\(name)'") }
+        guard sees(clientsOf: channel.user) else { throw .forbidden("channel '\(name)'", tagNeeded: "monitoring") }
+        return channel
+    }
+
+    /// The consumers of a vhost, or of all.
+    /// - Throws: `unreachable` if the node has stopped.
+    package func consumers(vhost: String?) async throws(EndpointError) -> [ConsumerInfo] {
+        let lists: [[ConsumerInfo]] = try await askAll { node, reply in
+            var infos: [ConsumerInfo] = []
+            node.visitQueues(
+                perSlice: Limits.listedPerSlice,
+                { queue in
+                    // A classic queue's home knows all its consumers. Of a quorum queue each node knows only its own
+                    // clients'.
+                    guard vhost == nil || queue.virtualHost.name === vhost,
+                        queue.relayed == nil
+                    else { return }
+                    infos += queue.subscribed.map(node.info(of:))
+                }, finished: { reply(infos) })
+        }
+        return lists.joined().filter { sees(clientsOf: $0.channelDetails?.user) }
+    }
+
+    /// The vhosts, by name.
+    /// - Throws: `unreachable` if the node has stopped.
+    package func vhosts() async throws(EndpointError) -> [VhostInfo] {
+        let (known, lists, _) = try await askAboutObjects { node, reply in
+            var sums = NameTable<QueueSums>()
+            node.visitQueues(
+                { sums[$0.virtualHost.name, default: QueueSums()].add($0) },
+                finished: {
+                    reply(
+                        node.topology.sortedVirtualHosts.map { host in
+                            var info = VhostInfo(name: host.name)
+                            let metadata = host.metadata
+                            info.description = metadata.description
+                            info.tags = metadata.tags
+                            info.defaultQueueType = metadata.defaultQueueType
+                            info.tracing = host.isTracing
+                            let sum = sums[host.name] ?? QueueSums()
+                            info.messagesReady = sum.ready
+                            info.messagesUnacknowledged = sum.unacked
+                            info.messages = sum.ready + sum.unacked
+                            return info
+                        })
+                })
+        }
+        return Self.combined(known, lists).filter { account?.sees(vhost: $0.name) ?? true }
+    }
+}
+
+extension Node {
+    /// The bindings of a queue or an exchange; nil if it does not exist.
+    fileprivate func bindings(_ scope: BindingScope) -> [BindingInfo]? {
+        switch scope {
+        case .toQueue(let id):
+            guard let host = topology.virtualHosts[id.vhost], host.queuesByName[id.name] != nil else { return nil }
+            let implicit = BindingInfo(vhost: id.vhost, source: "", destination: id.name, routingKey: id.name)
+            return [implicit]
+                + host.bindings(to: .queue(id.name)).map { info(of: $0.binding, from: $0.source, in: host) }
+        case .toExchange(let id):
+            guard let host = topology.virtualHosts[id.vhost], host.exchanges[id.name] != nil else { return nil }
+            return host.bindings(to: .exchange(id.name)).map { info(of: $0.binding, from: $0.source, in: host) }
+        case .fromExchange(let id):
+            guard let host = topology.virtualHosts[id.vhost], let exchange = host.exchanges[id.name] else { return nil }
+            if id.name.isEmpty {
+                return host.queuesByName.sortedNames.map {
+                    BindingInfo(vhost: id.vhost, source: "", destination: $0, routingKey: $0)
+                }
+            }
+            return exchange.bindings.map { info(of: $0, from: exchange, in: host) }
+        case .all: return nil
+        }
+    }
+}

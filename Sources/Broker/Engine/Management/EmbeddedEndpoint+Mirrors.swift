@@ -1,0 +1,27 @@
+package import WarrenManagementModel
+
+/// Synchronises mirrors on request.
+extension EmbeddedEndpoint: MirrorSynchronising {
+    /// Begins to copy the queue's messages to the mirrors that lack them.
+    /// - Throws: `notFound` if there is no such queue; `unreachable` if the node has stopped.
+    package func synchroniseMirrors(vhost: String, queue: String) async throws(EndpointError) {
+        try await tellLeader(of: queue, vhost) { $0.askForSync() }
+    }
+
+    /// Stops the copying.
+    /// - Throws: `notFound` if there is no such queue; `unreachable` if the node has stopped.
+    package func cancelSynchronisation(vhost: String, queue: String) async throws(EndpointError) {
+        try await tellLeader(of: queue, vhost) { $0.cancelSync() }
+    }
+
+    private func tellLeader(
+        of name: String, _ vhost: String, _ work: @escaping @Sendable (MirrorLeader) -> Void
+    ) async throws(EndpointError) {
+        let isFound: Bool = try await ask(try await home(of: name, vhost)) { node, reply in
+            let queue = node.topology.virtualHosts[vhost]?.queuesByName[name]
+            if let leader = queue?.mirrorLeader { work(leader) }
+            reply(queue != nil)
+        }
+        guard isFound else { throw .notFound(Self.title(queue: name, vhost)) }
+    }
+}

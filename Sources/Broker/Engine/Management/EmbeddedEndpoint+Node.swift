@@ -1,0 +1,66 @@
+package import WarrenManagementModel
+
+/// The endpoint's own node, for health checks and metrics.
+extension EmbeddedEndpoint: NodeInspecting {
+    /// Whether the node takes clients.
+    /// - Throws: `unreachable` if the node has stopped.
+    package func condition() async throws(EndpointError) -> NodeCondition {
+        try await ask(evenStarting: true) { node, reply in
+            reply(
+                NodeCondition(
+                    name: node.configuration.name, isServing: node.isServing && node.storageFailure == nil,
+                    isAtConnectionLimit: node.configuration.connectionLimit.map { node.openConnectionCount >= $0 }
+                        ?? false))
+        }
+    }
+
+    /// The node's figures. Queues and clients are read in slices.
+    /// - Throws: `unreachable` if the node has stopped.
+    package func figures(ofQueues: Bool, ofClients: Bool) async throws(EndpointError) -> NodeFigures {
+        var figures: NodeFigures = try await ask(evenStarting: true) { node, reply in
+            var figures = NodeFigures(overview: node.overview(QueueSums()), node: node.nodeInfo())
+            figures.overview.queueTotals = QueueTotals()
+            (figures.overview.objectTotals.queues, figures.overview.objectTotals.consumers) = (nil, nil)
+            node.addTotals(to: &figures)
+            guard ofQueues else { return reply(figures) }
+            figures.queues.reserveCapacity(node.topology.queues.slots.count)
+            node.visitQueues({ node.add($0, to: &figures) }, finished: { reply(figures) })
+        }
+        figures.overview = combined(figures.overview, [])
+        guard ofClients else { return figures }
+        figures.connections = try await ask(evenStarting: true) { node, reply in
+            var infos: [ConnectionInfo] = []
+            node.visitConnections({ infos.append(node.info(of: $0)) }, finished: { reply(infos) })
+        }
+        figures.channels = try await ask(evenStarting: true) { node, reply in
+            var infos: [ChannelInfo] = []
+            node.visitChannels({ infos.append(node.info(of: $0, withConsumers: false)) }, finished: { reply(infos) })
+        }
+        return figures
+    }
+}
+
+extension Node {
+    fileprivate func add(_ queue: Queue, to figures: inout NodeFigures) {
+        var found = NodeFigures.Queue(QueueID(vhost: queue.virtualHost.name, name: queue.name))
+        switch queue.contents {
+        case .relayed: return
+        case .classic(let classic):
+            (found.ready, found.readyBytes) = (classic.readyCount, classic.readyBytes)
+            (found.unacked, found.unackedBytes) = (queue.unackedCount, queue.unackedBytes)
+            found.consumers = queue.consumers.count
+            found.memory = classic.residentBytes
+            found.published = Int(clamping: queue.counters.publish)
+        case .quorum(let quorum):
+            if let status = replicaStatus(of: queue) { figures.replicas.append((found.id, status)) }
+            guard let member = quorum.member, member.replica.isLeader else { return }
+            (found.ready, found.readyBytes) = (member.machine.readyCount, member.machine.readyBytes)
+            (found.unacked, found.unackedBytes) = (member.machine.unackedCount, member.machine.unackedBytes)
+            found.deadLetters = member.machine.keptCount
+            found.consumers = member.machine.consumerCount
+            found.memory = member.machine.residentBytes
+            found.published = Int(clamping: member.counters.publish)
+        }
+        figures.queues.append(found)
+    }
+}

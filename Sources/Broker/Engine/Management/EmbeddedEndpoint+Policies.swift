@@ -1,0 +1,69 @@
+internal import WarrenAMQP
+package import WarrenManagementModel
+
+/// The policies of the vhosts.
+extension EmbeddedEndpoint {
+    /// The policies of a vhost, or of all, by vhost and name.
+    /// - Throws: `notFound` if there is no such vhost; `unreachable` if the node has stopped.
+    package func policies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] {
+        let found: [PolicyInfo]?? = try await ask { node, reply in
+            if let vhost, node.topology.virtualHosts[vhost] == nil { return reply(.some(nil)) }
+            reply(
+                .some(
+                    node.topology.sortedVirtualHosts.filter { vhost == nil || $0.name === vhost }.flatMap { host in
+                        host.policies.sorted.map { PolicyInfo($0, in: host.name) }
+                    }))
+        }
+        guard case .some(.some(let policies)) = found else { throw .notFound("vhost '\(vhost ?? "")'") }
+        return policies.filter { sees(contentsOf: $0.vhost) }
+    }
+
+    /// Sets a policy, in place of one of the same name.
+    /// - Throws: `EndpointError.refused` with RabbitMQ's words.
+    package func setPolicy(_ policy: PolicyInfo) async throws(EndpointError) {
+        let settings = try Policy(checking: policy)
+        try await change(.setPolicy(virtualHost: policy.vhost, settings), about: "vhost '\(policy.vhost)'")
+    }
+
+    /// Clears a policy.
+    /// - Throws: `EndpointError.notFound` where there is none of that name.
+    package func clearPolicy(vhost: String, name: String) async throws(EndpointError) {
+        let resource = Self.title(policy: name, vhost)
+        guard try await policies(vhost: vhost).contains(where: { $0.name === name }) else { throw .notFound(resource) }
+        try await change(.clearPolicy(virtualHost: vhost, name: name), about: resource)
+    }
+
+    static func title(policy name: String, _ vhost: String) -> String { "policy '\(name)' in vhost '\(vhost)'" }
+}
+
+extension Policy {
+    /// A policy of the management API that is valid. Throws `EndpointError.refused` with RabbitMQ's words.
+    init(checking policy: PolicyInfo) throws(EndpointError) {
+        let resource = EmbeddedEndpoint.title(policy: policy.name, policy.vhost)
+        if policy.name.isEmpty || policy.name.utf8.count > 255 {
+            throw .refused(resource, reason: "a name has 1 to 255 bytes")
+        }
+        if let refusal = policy.refusal { throw .refused(resource, reason: refusal) }
+        try self.init(policy)
+    }
+
+    /// Converts a policy of the management API. The caller checks its settings.
+    init(_ policy: PolicyInfo) throws(EndpointError) {
+        let resource = EmbeddedEndpoint.title(policy: policy.name, policy.vhost)
+        guard let target = Policy.Target(rawValue: policy.appliesTo) else {
+            throw .refused(resource, reason: "'\(policy.appliesTo)' is nothing that a policy applies to")
+        }
+        self.init(
+            name: policy.name, pattern: policy.pattern, appliesTo: target, priority: Int64(policy.priority),
+            definition: try FieldTable(policy.definition, about: resource))
+    }
+}
+
+extension PolicyInfo {
+    /// A policy of a vhost as the management API describes it.
+    init(_ policy: Policy, in vhost: String) {
+        self.init(
+            vhost: vhost, name: policy.name, pattern: policy.pattern, appliesTo: policy.appliesTo.rawValue,
+            priority: Int(policy.priority), definition: policy.definition.json)
+    }
+}

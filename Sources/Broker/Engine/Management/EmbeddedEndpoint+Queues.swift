@@ -1,0 +1,105 @@
+package import WarrenManagementModel
+
+/// Lists queues.
+extension EmbeddedEndpoint {
+    /// One page of the queues. The nodes are asked twice: for the sort keys of all queues, then for the descriptions of
+    /// those on the page.
+    /// - Throws: If the page request is invalid; `unreachable` if the node has stopped.
+    package func queues(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
+        let keys = try await rows(perSlice: Limits.countedPerSlice, of: { $0.topology.queues.slots }) {
+            node, queue, up in
+            node.sortKey(of: queue, by: request.sort, up: up)
+        }.filter { sees(contentsOf: $0.value.id.vhost) }
+        let page = try request.positions(among: keys.map(\.value))
+        let ids = page.items.map { keys[$0].id }
+        let infos = try await rows(perSlice: Limits.listedPerSlice, of: { ids.lazy.map($0.queue(id:)) }) {
+            node, queue, up in
+            node.listed(node.info(of: queue, maxConsumers: Limits.consumersListed), queue, up)
+        }.map(\.value)
+        // The figures may have changed since the first question.
+        return page.replacingItems(
+            by: request.sort.map { infos.sorted(by: $0, descending: request.descending) } ?? infos)
+    }
+
+    /// Every queue with its figures. It is one page, because each page takes as long as all.
+    /// - Throws: `unreachable` if the node has stopped.
+    package func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
+        var whole = QueuePageRequest(vhost: vhost)
+        whole.pageSize = .max
+        return try await queues(whole).items
+    }
+
+    /// Describes some queues, each once and by the node that knows most about it. `describe` gets the names of the nodes
+    /// that are up.
+    private func rows<Value: Sendable, Queues: Collection<Queue?> & SendableMetatype>(
+        perSlice: Int, up: [String]? = nil, of queues: @escaping @Sendable (Node) -> Queues,
+        _ describe: @escaping @Sendable (Node, Queue, _ up: [String]) -> Value
+    ) async throws(EndpointError) -> [QueueRow<Value>] {
+        let up = up ?? cluster?.members.filter(\.knowsObjects).map(\.name) ?? []
+        let (known, lists, nodes) = try await askAboutObjects {
+            (node, reply: @escaping @Sendable ([QueueRow<Value>]) -> Void) in
+            let queues = queues(node)
+            var rows: [QueueRow<Value>] = []
+            rows.reserveCapacity(queues.count)
+            node.visit(
+                queues, perSlice: perSlice,
+                { rows.append(QueueRow(id: $0.id, knowledge: node.knowledge(of: $0), value: describe(node, $0, up))) },
+                finished: { reply(rows) })
+        }
+        let answered = up.filter(nodes.contains)
+        guard answered == up else {
+            // A node has stopped meanwhile: its queues must be described as down.
+            return try await rows(perSlice: perSlice, up: answered, of: queues, describe)
+        }
+        guard lists.count > 1 else { return known }
+        var best = known
+        let positions = Dictionary(zip(best.lazy.map(\.id), best.indices)) { first, _ in first }
+        // Of nodes that know equally much the first counts, as in `quorumQueue`.
+        for list in lists.reversed() {
+            for row in list where row.knowledge > .nothing {
+                if let position = positions[row.id], best[position].knowledge <= row.knowledge { best[position] = row }
+            }
+        }
+        return best
+    }
+}
+
+/// What one node says about one queue.
+private struct QueueRow<Value: Sendable>: Sendable {
+    let id: UInt64
+    let knowledge: QueueKnowledge
+    let value: Value
+}
+
+extension Node {
+    /// A queue's sort key. Most fields of a classic queue are read directly, because even a short description takes
+    /// several times as long to make; `SortKeyTests` checks that both ways agree.
+    func sortKey(of queue: Queue, by field: QueueSortField?, up: [String]) -> QueueSortKey {
+        let id = QueueID(vhost: queue.virtualHost.name, name: queue.name)
+        func key(_ number: Double?) -> QueueSortKey { QueueSortKey(id, number: queue.isLocal ? number : nil) }
+        func key(rateOf counter: (MessageCounters) -> UInt64) -> QueueSortKey {
+            key(queue.samples.measured(0, counter).rate)
+        }
+        switch (field, queue.settings.isQuorum) {
+        case (nil, _): return QueueSortKey(id)
+        case (.name, _): return QueueSortKey(id, text: id.name)
+        case (.vhost, _): return QueueSortKey(id, text: id.vhost)
+        case (.messages, false): return key(Double(queue.readyCount + queue.unackedCount))
+        case (.messagesReady, false): return key(Double(queue.readyCount))
+        case (.messagesUnacknowledged, false): return key(Double(queue.unackedCount))
+        case (.consumers, false): return key(Double(queue.consumers.count))
+        case (.memory, false): return key(Double(queue.classic?.residentBytes ?? 0))
+        case (.publishRate, false): return key(rateOf: \.publish)
+        case (.deliverRate, false): return key(rateOf: \.deliverGet)
+        case (.ackRate, false): return key(rateOf: \.ack)
+        case (.type, _), (.state, _), (.node, _), (_, true):
+            return QueueSortKey(listed(figures(of: queue), queue, up), by: field)
+        }
+    }
+
+    /// A queue's description for a list: if this node does not know the contents, it says whether their node is down.
+    fileprivate func listed(_ info: QueueInfo, _ queue: Queue, _ up: [String]) -> QueueInfo {
+        guard knowledge(of: queue) == .nothing else { return info }
+        return EmbeddedEndpoint.placeholder(info, isUp: info.node.map(up.contains) ?? false)
+    }
+}

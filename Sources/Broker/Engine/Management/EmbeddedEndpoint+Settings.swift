@@ -1,0 +1,80 @@
+internal import WarrenAMQP
+package import WarrenManagementModel
+
+/// Users, permissions, limits, parameters and operator policies.
+extension EmbeddedEndpoint: Configuring {
+    /// The settings of some kinds; see `Configuring`.
+    /// - Throws: `notFound` if there is no such vhost; `unreachable` if the node has stopped.
+    package func settings(
+        _ kinds: [Setting.Kind], vhost: String?, name: String?
+    ) async throws(EndpointError) -> [Setting] {
+        let copy = try await settingsCopy()
+        if let vhost, !copy.has(vhost: vhost) { throw .notFound("vhost '\(vhost)'") }
+        return copy.list(kinds, vhost: vhost, name: name).filter { setting in
+            let id = setting.id
+            guard let account, id.kind.isOfVhost else { return true }
+            return id.kind == .vhostLimit ? account.sees(vhost: id.vhost) : account.sees(contentsOf: id.vhost)
+        }
+    }
+
+    /// The operator policies of a vhost, or of all, by vhost and name.
+    /// - Throws: `notFound` if there is no such vhost; `unreachable` if the node has stopped.
+    package func operatorPolicies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] {
+        try await settings([.operatorPolicy], vhost: vhost, name: nil).operatorPolicies
+    }
+
+    /// Stores settings; see `Configuring`. Refuses to change a user of the configuration.
+    /// - Throws: `refused` if a setting is invalid, or belongs to the configuration; `unreachable` if the node has
+    ///   stopped.
+    package func set(_ settings: [Setting]) async throws(EndpointError) {
+        let copy = try await settingsCopy()
+        for id in settings.map(\.id) where id.kind == .user { try Self.checkNotFixed(id, copy) }
+        try await change(try Self.checked(settings, copy).map(TopologyChange.setSetting), about: "the settings")
+    }
+
+    /// Removes settings; see `Configuring`. Refuses to remove a user of the configuration or its permission, because
+    /// both would be there as before.
+    /// - Throws: `refused` if a setting belongs to the configuration; `unreachable` if the node has stopped.
+    package func clear(_ ids: [Setting.ID]) async throws(EndpointError) {
+        let copy = try await settingsCopy()
+        for id in ids where id.kind == .user || id.kind == .permission { try Self.checkNotFixed(id, copy) }
+        try await change(ids.filter(\.isStorable).map(TopologyChange.clearSetting), about: "the settings")
+    }
+
+    func settingsCopy() async throws(EndpointError) -> SettingsCopy {
+        try await ask { node, reply in reply(SettingsCopy(of: node)) }
+    }
+
+    /// The settings as they are stored. Throws if one is invalid, or needs a vhost or a user that neither exists nor
+    /// comes before it.
+    static func checked(_ settings: [Setting], _ copy: SettingsCopy) throws(EndpointError) -> [Setting] {
+        var newVhosts: Set<ExactName> = []
+        var newUsers: Set<ExactName> = []
+        return try settings.map { setting throws(EndpointError) in
+            let id = setting.id
+            if id.kind == .vhost { newVhosts.insert(id.vhost.exact) }
+            if id.kind == .user { newUsers.insert(id.name.exact) }
+            if id.kind.isOfVhost, !copy.has(vhost: id.vhost), !newVhosts.contains(id.vhost.exact) {
+                throw .notFound("vhost '\(id.vhost)'")
+            }
+            if id.kind.belongsToUser, !copy.has(user: id.name), !newUsers.contains(id.name.exact) {
+                throw .notFound("user '\(id.name)'")
+            }
+            return try setting.checked()
+        }
+    }
+
+    private static func checkNotFixed(_ id: Setting.ID, _ copy: SettingsCopy) throws(EndpointError) {
+        guard copy.users.user(named: id.name) != nil else { return }
+        throw .refused(
+            id.description, reason: "the broker was started with user '\(id.name)' (--user): change its options instead"
+        )
+    }
+
+    /// Applies changes in their order, a slice at a time. Throws the first failure.
+    func change(_ changes: [TopologyChange], about resource: String) async throws(EndpointError) {
+        _ = try await outcome(about: resource) { node, completed in
+            ChangeSequence.run([changes.map { .change($0) }], by: account?.user.name, in: node, completed: completed)
+        }
+    }
+}

@@ -1,0 +1,198 @@
+internal import WarrenAMQP
+package import WarrenManagementModel
+
+/// The management endpoint of a node in this process: the same calls as for a remote broker, without a socket.
+///
+/// A listing is collected on the node's loop in slices; sorting and paging happen here. In a cluster the endpoint asks
+/// all nodes in parallel for their part, and sends a change to the node that can carry it out. A node that has not caught
+/// up since its start counts as stopped, except in the list of nodes and in its own condition and figures.
+package struct EmbeddedEndpoint: Inspecting, Administering {
+    let loop: any NodeLoop
+    /// The node's cluster; nil for a single node.
+    let cluster: (any ClusterAccess)?
+    /// The endpoint's name on the screen.
+    package let address: String
+    /// Where a single node accepts clients.
+    let listeners: [Listener]
+    /// The user that the endpoint acts for; nil for the program that runs the broker, which may do everything.
+    var account: Account?
+    /// Called after each purge through this endpoint, with the names of the vhost and the queue.
+    package var onPurge: (@Sendable (_ vhost: String, _ name: String) -> Void)?
+
+    /// Makes the endpoint of the node on `loop`, shown as `address`. A cluster member needs `cluster`, a single node
+    /// `listeners`.
+    package init(
+        loop: any NodeLoop, address: String, cluster: (any ClusterAccess)? = nil,
+        listeners: [Listener] = []
+    ) {
+        self.loop = loop
+        self.listeners = listeners
+        self.cluster = cluster
+        self.address = address
+    }
+
+    /// What the embedded engine can do.
+    /// - Throws: Never.
+    package func capabilities() async throws(EndpointError) -> EndpointCapabilities {
+        var capabilities = EndpointCapabilities.embedded(version: NodeConfiguration.version)
+        capabilities.injectsFaults = cluster?.injectsFaults ?? false
+        capabilities.recordsTimeline = cluster != nil
+        return capabilities
+    }
+
+    /// The broker at a glance.
+    /// - Throws: `unreachable` if the node has stopped.
+    package func overview() async throws(EndpointError) -> Overview {
+        let (known, parts, _) = try await askAboutObjects { node, reply in
+            var totals = QueueSums()
+            node.visitQueues(
+                { if account?.sees(vhost: $0.virtualHost.name) ?? true { totals.add($0) } },
+                finished: { reply(node.overview(totals)) })
+        }
+        return limited(combined(known, parts))
+    }
+
+    /// The single node, or all nodes of the cluster.
+    /// - Throws: `unreachable` if the node has stopped.
+    package func nodes() async throws(EndpointError) -> [NodeInfo] {
+        guard let cluster else { return try await ask { node, reply in reply([node.nodeInfo()]) } }
+        return try await nodes(of: cluster)
+    }
+
+    /// One queue with its consumers.
+    /// - Throws: `notFound` if there is no such queue; `unreachable` if the node has stopped.
+    package func queue(vhost: String, name: String) async throws(EndpointError) -> QueueInfo {
+        let known = try await queue(vhost: vhost, name: name, on: loop)
+        // Without a state, the queue's contents are on another node.
+        guard known.state == nil, let cluster else { return known }
+        if known.type == QuorumSettings.type {
+            return try await quorumQueue(known.id) ?? Self.placeholder(known, isUp: false)
+        }
+        guard let home = known.node else { return known }
+        return try await queue(known, at: home, in: cluster)
+    }
+
+    /// A queue as one node describes it.
+    func queue(
+        vhost: String, name: String, on loop: any NodeLoop
+    ) async throws(EndpointError) -> QueueInfo {
+        let found: QueueInfo?? = try await ask(loop) { node, reply in
+            guard let queue = node.topology.virtualHosts[vhost]?.queuesByName[name] else { return reply(.some(nil)) }
+            reply(.some(node.info(of: queue)))
+        }
+        guard case .some(.some(let info)) = found else {
+            throw .notFound(Self.title(queue: name, vhost))
+        }
+        return info
+    }
+
+    /// Declares a queue.
+    /// - Throws: `EndpointError.refused` with the engine's words.
+    package func declareQueue(
+        vhost: String, name: String, settings: QueueSettings
+    ) async throws(EndpointError) {
+        let name = name.withoutLineFeeds
+        let resource = Self.title(queue: name, vhost)
+        try Self.check(name: name, of: resource)
+        let definition = QueueDefinition(
+            isDurable: settings.durable, isAutoDelete: settings.autoDelete,
+            arguments: try FieldTable(settings.arguments, about: resource))
+        let other = settings.node.flatMap(reachableLoop)
+        if let node = settings.node, node != address, other == nil {
+            throw .refused(resource, reason: "Node \(node) could not be contacted")
+        }
+        _ = try await carryOut(
+            .declareQueue(name: name, settings: definition, passive: false), in: vhost, about: resource, on: other)
+    }
+
+    /// Deletes a queue with its messages.
+    /// - Throws: `EndpointError.refused` with the engine's words.
+    package func deleteQueue(
+        vhost: String, name: String, ifEmpty: Bool, ifUnused: Bool
+    ) async throws(EndpointError) {
+        _ = try await queue(vhost: vhost, name: name)
+        _ = try await carryOut(
+            .deleteQueue(name: name, ifUnused: ifUnused, ifEmpty: ifEmpty), in: vhost,
+            about: Self.title(queue: name, vhost), on: try await home(of: name, vhost))
+    }
+
+    /// Removes the ready messages of a queue and says how many there were.
+    /// - Throws: `notFound` if there is no such queue; `refused` with the engine's words.
+    package func purgeQueue(vhost: String, name: String) async throws(EndpointError) -> Int? {
+        let count = try await carryOut(
+            .purgeQueue(name: name), in: vhost, about: Self.title(queue: name, vhost),
+            on: try await home(of: name, vhost))
+        onPurge?(vhost, name)
+        return count
+    }
+
+    // MARK: Asking a node's loop
+
+    /// Asks a node; the endpoint's own, unless another is named. A node that is starting answers only about itself: until
+    /// it has caught up it knows no objects, or only old ones.
+    func ask<Value: Sendable>(
+        _ other: (any NodeLoop)? = nil, evenStarting: Bool = false,
+        _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
+    ) async throws(EndpointError) -> Value {
+        let answer: Result<Value, EndpointError>? = await (other ?? loop).ask { node, reply in
+            guard evenStarting || node.cluster?.hasServed != false else { return reply(.failure(starting)) }
+            work(node) { reply($0.map(Result.success)) }
+        }
+        guard let answer else { throw stopped }
+        return try answer.get()
+    }
+
+    var stopped: EndpointError { .unreachable(address, reason: "the node has stopped") }
+    var starting: EndpointError { .unreachable(address, reason: "the node is starting, and waits for a majority") }
+
+    /// Carries out a request about `resource`; returns the number of removed messages after a purge or a deletion.
+    func carryOut(
+        _ request: Request, in vhost: String, about resource: String, on other: (any NodeLoop)? = nil
+    ) async throws(EndpointError) -> Int? {
+        try await permit(request, in: vhost, about: resource)
+        return try await outcome(about: resource, on: other) { $0.request(request, in: vhost, completed: $1) }
+    }
+
+    /// Waits for the answer to some work about `resource`; returns how many messages it removed, if the answer says so.
+    func outcome(
+        about resource: String, on other: (any NodeLoop)? = nil,
+        of work: @escaping @Sendable (Node, _ completed: @escaping (Answer) -> Void) -> Void
+    ) async throws(EndpointError) -> Int? {
+        let outcome: Outcome = try await ask(other) { node, reply in
+            work(node) { answer in
+                switch answer {
+                case .failed(let exception): reply(.failed(exception.code.rawValue, exception.text))
+                case .removed(let count): reply(.done(count))
+                default: reply(.done(nil))
+                }
+            }
+        }
+        switch outcome {
+        case .done(let count):
+            return count
+        case .failed(ReplyCode.connectionForced.rawValue, _):
+            // No refusal: the other nodes may have the change, and commit it later.
+            throw .server(status: 503, reason: "the node stopped or lost its majority before the change was confirmed")
+        case .failed(let code, let text):
+            // A vhost that does not exist is "not allowed" in AMQP.
+            let isMissing = [ReplyCode.notFound, .notAllowed].contains { $0.rawValue == code }
+            throw isMissing ? .notFound(resource) : .refused(resource, reason: text)
+        }
+    }
+
+    private enum Outcome: Sendable {
+        case done(Int?)
+        case failed(UInt16, String)
+    }
+
+    static func title(queue name: String, _ vhost: String) -> String { "queue '\(name)' in vhost '\(vhost)'" }
+    static func title(exchange name: String, _ vhost: String) -> String { "exchange '\(name)' in vhost '\(vhost)'" }
+
+    /// Refuses a name that is empty, too long or reserved for the broker.
+    static func check(name: String, of resource: String) throws(EndpointError) {
+        if name.isEmpty || name.utf8.count > 255 { throw .refused(resource, reason: "a name has 1 to 255 bytes") }
+        if name.hasPrefix("amq.") {
+            throw .refused(resource, reason: "names that begin with 'amq.' belong to the broker")
+        }
+    }
+}

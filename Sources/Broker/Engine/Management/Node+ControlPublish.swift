@@ -1,0 +1,97 @@
+internal import WarrenAMQP
+internal import WarrenJournal
+internal import WarrenManagementModel
+
+/// A message of the management API, encoded as a client would send it: names, content header, body.
+struct EncodedMessage: Sendable {
+    let key: [UInt8]
+    let header: [UInt8]
+    let body: [UInt8]
+
+    init(_ message: OutgoingMessage, exchange: String, about resource: String) throws(EndpointError) {
+        guard exchange.utf8.count <= 255, message.routingKey.utf8.count <= 255 else {
+            throw .refused(resource, reason: "exchange and routing key have up to 255 bytes")
+        }
+        guard UInt64(message.payload.count) <= Limits.messageBytes else {
+            throw .refused(resource, reason: "a message has up to \(Limits.messageBytes) bytes")
+        }
+        var writer = WireWriter()
+        writer.writeShortString(exchange)
+        writer.writeShortString(message.routingKey)
+        key = Array(writer.bytes)
+        writer.reset()
+        let properties = try BasicProperties(json: message.properties, about: resource)
+        ContentHeader(bodySize: UInt64(message.payload.count), properties: properties).encode(into: &writer)
+        header = Array(writer.bytes)
+        body = message.payload
+    }
+}
+
+extension Node {
+    /// Publishes for the control plane, like a client with confirms. Calls `completed` on the loop when that client would
+    /// get its confirm, with whether the message has reached a queue; or with an error in place of a `basic.nack`.
+    func publish(
+        _ message: EncodedMessage, vhost: String, exchange: String, about resource: String,
+        _ completed: @escaping (Result<Bool, EndpointError>) -> Void
+    ) {
+        let queues: [Queue]
+        let outcome: PublishOutcome
+        do throws(EndpointError) {
+            (queues, outcome) = try put(message, vhost: vhost, exchange: exchange, about: resource)
+        } catch {
+            return completed(.failure(error))
+        }
+        awaitConfirm(from: queues, outcome) { failure in
+            guard let failure else { return completed(.success(!queues.isEmpty)) }
+            // A refusal by a queue here has RabbitMQ's words.
+            let others = queues.count > 1 && outcome != .refused ? "; other queues may have it" : ""
+            let reason = failure.code == .notFound ? failure.text : failure.explanation
+            completed(.failure(.refused(resource, reason: reason + others)))
+        }
+    }
+
+    /// Gives a message to the queues that it is routed to. Returns them, and what those on this node made of it.
+    private func put(
+        _ message: EncodedMessage, vhost: String, exchange: String, about resource: String
+    ) throws(EndpointError) -> ([Queue], PublishOutcome) {
+        if alarms.isShort { throw .refused(resource, reason: "the broker is \(alarms.shortageReason)") }
+        // Without a majority no quorum queue answers.
+        if !isServing { throw .refused(resource, reason: ProtocolException.notServing(configuration.name).text) }
+        guard let host = topology.virtualHosts[vhost] else { throw .notFound("vhost '\(vhost)'") }
+        guard let route = route(message.key, in: host) else { throw .notFound(resource) }
+        if route.exchange.settings.isInternal {
+            throw .refused(resource, reason: "it is internal: only exchanges publish to it")
+        }
+        return try message.header.withUnsafeBytes { header in
+            Result { () throws(EndpointError) in try put(message, header: header, on: route, about: resource) }
+        }.get()
+    }
+
+    private func put(
+        _ message: EncodedMessage, header: UnsafeRawBufferPointer, on route: Route, about resource: String
+    ) throws(EndpointError) -> ([Queue], PublishOutcome) {
+        guard let scan = try? ContentHeaderScan(payload: header) else {
+            throw .refused(resource, reason: "the properties cannot be written")
+        }
+        var assembly = PublishAssembly(route: route, key: message.key, isMandatory: false)
+        do throws(ProtocolException) {
+            try assembly.begin(published: header, scan: scan, replyAddress: nil, in: self)
+        } catch {
+            throw .refused(resource, reason: error.text)
+        }
+        let isTaken = message.body.withUnsafeBytes { assembly.append($0, in: self) }
+        assert(isTaken, "the header announces the body's size")
+        let whole = assembly.publish(on: route)
+        if topology.isTracing { firehose.published(whole, on: nil) }
+        return (whole.queues, publish(whole, from: .control))
+    }
+}
+
+extension ProtocolException {
+    /// A full queue has refused a message, in the words of RabbitMQ's management plugin.
+    static let queueIsFull = ProtocolException(
+        .preconditionFailed, "rejected Unable to publish message. Check queue limits.")
+    /// A mirrored queue got a new leader before its mirrors had the message.
+    static let leaderChanged = ProtocolException(
+        .preconditionFailed, "the queue has a new leader, which may lack the message")
+}

@@ -1,0 +1,60 @@
+internal import WarrenManagementModel
+
+/// Messages being read from a quorum queue for the management API, one after the other through the log.
+final class QuorumFetch {
+    private let queue: QuorumQueue
+    private let count: Int
+    private let mode: AckMode
+    private let truncate: Int?
+    private var messages: [FetchedMessage] = []
+    private var bytes = 0
+    /// The pseudo-consumers that hold the messages until all have been read.
+    private var held: [UInt64] = []
+
+    init(_ queue: QuorumQueue, count: Int, mode: AckMode, truncate: Int?) {
+        self.queue = queue
+        self.count = count
+        self.mode = mode
+        self.truncate = truncate.map { max(0, $0) }
+    }
+
+    /// Reads and settles the messages. `completed` is called with them on the loop.
+    func begin(
+        in node: Node, _ completed: @escaping (Result<[FetchedMessage], ProtocolException>) -> Void
+    ) {
+        guard messages.count < count, bytes < Limits.fetchedBodyBytes, !queue.isDeleted else { return end(completed) }
+        node.request(.get(queue: queue.queue.name, noAck: false), in: queue.queue.virtualHost.name) { [self] answer in
+            switch answer {
+            case .got(let entry, let source):
+                messages.append(node.message(entry, in: source, truncate: truncate))
+                bytes += messages.last?.payload.count ?? 0
+                held.append(entry.subscription)
+                let how: QuorumSettlement? =
+                    switch mode {
+                    case .remove: .ack
+                    case .rejectRemove: .discard
+                    // `giveBack` ends the pseudo-consumer, which requeues the message.
+                    case .requeue, .rejectRequeue: nil
+                    }
+                if let how { queue.settle(entry.subscription, entry.sequence, how) }
+                node.store.release(entry.record)
+                begin(in: node, completed)
+            // Messages that have been taken are gone from the queue: without this answer they would be lost.
+            case .failed(let exception) where messages.isEmpty:
+                giveBack()
+                completed(.failure(exception))
+            default: end(completed)
+            }
+        }
+    }
+
+    private func end(_ completed: (Result<[FetchedMessage], ProtocolException>) -> Void) {
+        giveBack()
+        completed(.success(messages))
+    }
+
+    private func giveBack() {
+        for id in held { queue.end(id) }
+        held = []
+    }
+}

@@ -1,0 +1,52 @@
+internal import WarrenAuth
+internal import WarrenManagementModel
+
+/// A node's settings at one moment. It shares their memory, so that they can be sorted and searched outside the loop.
+struct SettingsCopy: Sendable {
+    let users: Users
+    private let global: SettingTable
+    private let hosts: NameTable<SettingTable>
+
+    init(of node: Node) {
+        users = node.configuration.users
+        global = node.topology.settings
+        hosts = node.topology.virtualHosts.mapValues(\.settings)
+    }
+
+    func has(vhost: String) -> Bool { hosts[vhost] != nil }
+    func has(user: String) -> Bool { global.has(.user, user) || users.user(named: user) != nil }
+
+    /// The settings as they count: with the users of the configuration, and without those of users that are gone.
+    func list(_ kinds: [Setting.Kind], vhost: String? = nil, name: String? = nil) -> [Setting] {
+        let fixed = users.fixed.map(\.name).filter { name == nil || $0 === name }
+        func stored(_ kind: Setting.Kind, in table: SettingTable) -> [Setting] {
+            table.list(kind, name: name).filter { !$0.id.kind.belongsToUser || has(user: $0.id.name) }
+        }
+        let ofBroker = kinds.filter { !$0.isOfVhost }.flatMap { kind -> [Setting] in
+            guard kind == .user else { return stored(kind, in: global) }
+            let others = stored(kind, in: global).filter { users.user(named: $0.id.name) == nil }
+            return (fixed.compactMap(users.user(named:)).map(Setting.user) + others).sorted { $0.id.name < $1.id.name }
+        }
+        let ofHosts = (vhost.map { [$0] } ?? hosts.sortedNames).flatMap { vhost -> [Setting] in
+            guard let table = hosts[vhost] else { return [] }
+            return kinds.filter(\.isOfVhost).flatMap { kind -> [Setting] in
+                switch kind {
+                case .vhost: return [table[.vhost] ?? .vhost(VhostMetadata(name: vhost))]
+                case .permission:
+                    let implied = fixed.filter { !table.has(.permission, $0) }
+                        .compactMap { users.permission(of: $0, in: vhost, table, isStored: false) }
+                    return (stored(kind, in: table) + implied.map(Setting.permission)).sorted {
+                        $0.id.name < $1.id.name
+                    }
+                default: return stored(kind, in: table)
+                }
+            }
+        }
+        return ofBroker + ofHosts
+    }
+}
+
+extension Setting.Kind {
+    /// Whether the name of such a setting is a user's, who must exist.
+    var belongsToUser: Bool { self == .userLimit || self == .permission || self == .topicPermission }
+}

@@ -1,0 +1,116 @@
+internal import WarrenManagementModel
+
+/// Message counts of a queue, a channel or a node since its beginning. Events that cannot happen there stay 0.
+struct MessageCounters {
+    var publish: UInt64 = 0
+    var confirm: UInt64 = 0
+    var deliver: UInt64 = 0
+    var deliverNoAck: UInt64 = 0
+    var get: UInt64 = 0
+    var getNoAck: UInt64 = 0
+    var getEmpty: UInt64 = 0
+    var ack: UInt64 = 0
+    var redeliver: UInt64 = 0
+    var returnUnroutable: UInt64 = 0
+    var dropUnroutable: UInt64 = 0
+
+    func minus(_ others: MessageCounters) -> MessageCounters { combined(others, &-) }
+
+    func plus(_ others: MessageCounters) -> MessageCounters { combined(others, &+) }
+
+    private func combined(
+        _ others: MessageCounters, _ combine: (UInt64, UInt64) -> UInt64
+    ) -> MessageCounters {
+        MessageCounters(
+            publish: combine(publish, others.publish), confirm: combine(confirm, others.confirm),
+            deliver: combine(deliver, others.deliver), deliverNoAck: combine(deliverNoAck, others.deliverNoAck),
+            get: combine(get, others.get), getNoAck: combine(getNoAck, others.getNoAck),
+            getEmpty: combine(getEmpty, others.getEmpty), ack: combine(ack, others.ack),
+            redeliver: combine(redeliver, others.redeliver),
+            returnUnroutable: combine(returnUnroutable, others.returnUnroutable),
+            dropUnroutable: combine(dropUnroutable, others.dropUnroutable))
+    }
+
+    var deliverGet: UInt64 { deliver &+ deliverNoAck &+ get &+ getNoAck }
+}
+
+/// The last two samples of counters, for the rates that RabbitMQ shows beside every counter.
+struct CounterSamples<Counters> {
+    private var before: Counters
+    private var last: Counters
+    /// Time between the two samples; 0 before there are two.
+    private(set) var seconds = 0.0
+    private var lastAt: Instant?
+
+    init(_ zero: Counters) {
+        before = zero
+        last = zero
+    }
+
+    mutating func record(_ counters: Counters, at now: Instant) {
+        if let lastAt { seconds = Double(now.nanoseconds &- lastAt.nanoseconds) / 1e9 }
+        before = last
+        last = counters
+        lastAt = now
+    }
+
+    /// A counter's present value with its growth per second between the two samples; no rate before there are two.
+    func measured(_ value: UInt64, _ field: (Counters) -> UInt64) -> Measured {
+        let rate = seconds > 0 ? Double(field(last) &- field(before)) / seconds : nil
+        return Measured(Int(clamping: value), rate: rate)
+    }
+}
+
+extension CounterSamples<MessageCounters> {
+    /// RabbitMQ's `message_stats`: of a queue, or with the publisher's counters of a channel or a node.
+    func stats(_ now: MessageCounters, withPublisher: Bool) -> MessageStats {
+        var stats = MessageStats()
+        stats.publish = measured(now.publish, \.publish)
+        stats.deliver = measured(now.deliver, \.deliver)
+        stats.deliverNoAck = measured(now.deliverNoAck, \.deliverNoAck)
+        stats.get = measured(now.get, \.get)
+        stats.getNoAck = measured(now.getNoAck, \.getNoAck)
+        stats.getEmpty = measured(now.getEmpty, \.getEmpty)
+        stats.deliverGet = measured(now.deliverGet, \.deliverGet)
+        stats.ack = measured(now.ack, \.ack)
+        stats.redeliver = measured(now.redeliver, \.redeliver)
+        guard withPublisher else { return stats }
+        stats.confirm = measured(now.confirm, \.confirm)
+        stats.returnUnroutable = measured(now.returnUnroutable, \.returnUnroutable)
+        stats.dropUnroutable = measured(now.dropUnroutable, \.dropUnroutable)
+        return stats
+    }
+}
+
+/// How the number of a queue's messages has changed between the last two samples of its counters.
+struct QueueGrowth {
+    private var last: (ready: Int, unacked: Int) = (0, 0)
+    private var change: (ready: Int, unacked: Int) = (0, 0)
+
+    mutating func record(ready: Int, unacked: Int) {
+        change = (ready - last.ready, unacked - last.unacked)
+        last = (ready, unacked)
+    }
+
+    /// Adds the rates to a description; none before there are two samples.
+    func describe(in info: inout QueueInfo, seconds: Double) {
+        guard seconds > 0 else { return }
+        info.messagesDetails = RateDetails(rate: Double(change.ready + change.unacked) / seconds)
+        info.messagesReadyDetails = RateDetails(rate: Double(change.ready) / seconds)
+        info.messagesUnacknowledgedDetails = RateDetails(rate: Double(change.unacked) / seconds)
+    }
+}
+
+/// Message counts of an exchange.
+struct ExchangeCounters {
+    /// Messages published to it.
+    var publishIn: UInt64 = 0
+    /// Copies of them that went to queues.
+    var publishOut: UInt64 = 0
+}
+
+/// Bytes received and sent on a connection.
+struct OctetCounters {
+    var received: UInt64 = 0
+    var sent: UInt64 = 0
+}

@@ -1,0 +1,109 @@
+internal import WarrenManagementModel
+internal import WarrenRaft
+
+/// What management shows of quorum queues, in the words of RabbitMQ's HTTP API.
+extension Node {
+    /// How much this node knows about the messages of a queue: the home or the leader knows everything.
+    func knowledge(of queue: Queue) -> QueueKnowledge {
+        guard queue.settings.isQuorum else { return queue.isLocal ? .tells(0) : .nothing }
+        guard let replica = quorum.member(queue.id)?.replica else { return .nothing }
+        return replica.isLeader ? .tells(replica.group.term) : .follows(replica.group.term)
+    }
+
+    /// The nodes that hold a quorum queue, as far as is known here.
+    func quorumHolders(of queue: Queue) -> [UInt32] {
+        guard let group = quorum.member(queue.id)?.replica.group else { return queue.settings.members }
+        // A lost member and its replacement are on the same node, which counts once.
+        return Set((group.membership.voters + group.membership.learners).map(\.node)).sorted()
+    }
+
+    private func isOnline(_ node: UInt32) -> Bool { node == number || replicas.upNodes.contains(node) }
+
+    /// The figures of a quorum queue as its member here knows them; none without a member.
+    func quorumFigures(of queue: Queue) -> QueueInfo {
+        var info = QueueInfo(vhost: queue.virtualHost.name, name: queue.name)
+        info.type = QuorumSettings.type
+        guard let member = quorum.member(queue.id) else { return info }
+        info.leader = member.leader.map(nodeName)
+        info.node = info.leader
+        info.state = member.leader == nil ? "minority" : "running"
+        info.messagesReady = member.machine.readyCount
+        info.messagesUnacknowledged = member.machine.unackedCount
+        info.messages = member.machine.readyCount + member.machine.unackedCount + member.machine.keptCount
+        info.messagesReturned = member.machine.returned.count
+        info.messagesDeadLettered = member.machine.keptCount
+        info.deliveryLimit = member.machine.limits.deliveryLimit.map { Int($0) }
+        info.messageBytes = member.machine.readyBytes + member.machine.unackedBytes
+        info.messageBytesPersistent = info.messageBytes
+        info.messageBytesReady = member.machine.readyBytes
+        info.messageBytesUnacknowledged = member.machine.unackedBytes
+        info.consumers = member.machine.consumerCount
+        info.memory = member.machine.residentBytes
+        info.messageStats = queue.samples.stats(member.counters, withPublisher: false)
+        return info
+    }
+
+    /// Adds a quorum queue's members, and its consumers if this node has a member.
+    func describeMembersAndConsumers(of queue: Queue, in info: inout QueueInfo) {
+        let holders = quorumHolders(of: queue)
+        info.members = holders.map(nodeName)
+        info.online = holders.filter(isOnline).map(nodeName)
+        info.consumerDetails = quorum.member(queue.id)?.machine.consumers(limit: Limits.consumersListed).map {
+            consumer in
+            var details = ConsumerInfo(consumerTag: consumer.tag)
+            details.queue = ObjectID(vhost: queue.virtualHost.name, name: queue.name)
+            details.prefetchCount = consumer.isAutomaticAck ? 0 : Int(consumer.prefetch)
+            details.ackRequired = !consumer.isAutomaticAck
+            details.exclusive = consumer.isExclusive
+            details.describeActivity(consumer.isActive, of: queue)
+            return details
+        }
+    }
+
+    /// A watched quorum queue as a timeline shows it.
+    func quorumTimeline(of queue: Queue, _ id: QueueID) -> ClusterTimeline.Queue {
+        let holders = quorumHolders(of: queue)
+        return ClusterTimeline.Queue(
+            vhost: id.vhost, name: id.name, type: QuorumSettings.type,
+            leader: quorum.member(queue.id)?.leader.map(nodeName), members: holders.map(nodeName),
+            online: holders.filter(isOnline).map(nodeName))
+    }
+
+    /// How the member here sees the group of a quorum queue; nil where this node has none.
+    func replicaStatus(of queue: Queue) -> ReplicaStatus? {
+        guard let group = quorum.member(queue.id)?.replica.group else { return nil }
+        var status = ReplicaStatus(node: configuration.name)
+        status.state =
+            switch group.role {
+            case .leader: "leader"
+            case .follower: "follower"
+            case .preCandidate: "pre_vote"
+            case .candidate: "candidate"
+            }
+        status.membership = group.isVoter ? "voter" : "promotable"
+        status.term = Int(clamping: group.term)
+        status.lastLogIndex = Int(clamping: group.lastPosition.index)
+        status.lastWritten = Int(clamping: group.durableIndex)
+        status.commitIndex = Int(clamping: group.commitIndex)
+        status.lastApplied = Int(clamping: group.appliedIndex)
+        status.snapshotIndex = Int(clamping: group.snapshot.position.index)
+        return status
+    }
+}
+
+extension QuorumMember {
+    /// The queue's message counters, as for any queue.
+    var counters: MessageCounters {
+        let totals = machine.totals
+        var counters = MessageCounters()
+        counters.publish = totals.enqueued &+ totals.refused
+        counters.deliver = totals.delivered
+        counters.deliverNoAck = totals.deliveredNoAck
+        counters.get = totals.got
+        counters.getNoAck = totals.gotNoAck
+        counters.getEmpty = totals.gotEmpty
+        counters.ack = totals.acked
+        counters.redeliver = totals.redelivered
+        return counters
+    }
+}

@@ -1,0 +1,72 @@
+internal import WarrenManagementModel
+
+/// Samples all counters once a second while anything happens, so that a single request gets rates too.
+extension Node {
+    /// A number that changes with every counted event.
+    private var activity: UInt64 {
+        let messages = statistics.messages
+        return messages.publish &+ messages.deliverGet &+ messages.ack &+ messages.confirm &+ messages.getEmpty
+            &+ UInt64(truncatingIfNeeded: connections.count) &+ quorum.activity
+    }
+
+    /// Message counts of this node's own clients, without relays.
+    var clientCounters: MessageCounters {
+        var sum = statistics.ownMessages
+        guard cluster != nil else { return sum }
+        for connection in sortedConnections where connection.isRelay {
+            for channel in connection.sortedChannels { sum = sum.minus(channel.counters) }
+        }
+        return sum
+    }
+
+    /// Called at the end of a tick: sets the timer for the next sample if anything has happened.
+    func noteActivity() {
+        let activity = activity
+        if statistics.beginSampling(activity: activity) { watchStatistics() }
+    }
+
+    private func watchStatistics() {
+        timers.insert(Timer(deadline: now.advanced(milliseconds: Limits.samplingMilliseconds), target: .statistics))
+    }
+
+    func sampleStatistics() {
+        let (counters, activity) = (clientCounters, activity)
+        if statistics.sample(counters, activity: activity, at: now) { watchStatistics() }
+        for connection in sortedConnections {
+            connection.samples.record(connection.octets, at: now)
+            for channel in connection.sortedChannels { channel.samples.record(channel.counters, at: now) }
+        }
+        for host in topology.sortedVirtualHosts {
+            for exchange in host.exchanges.values {  // order-free: each by itself
+                exchange.samples.record(exchange.counters, at: now)
+            }
+        }
+        visitQueues(
+            { [now, quorum] queue in
+                let member = quorum.member(queue.id)
+                queue.samples.record(member?.counters ?? queue.counters, at: now)
+                queue.growth.record(
+                    ready: member?.machine.readyCount ?? queue.stored?.readyCount ?? 0,
+                    unacked: member?.machine.unackedCount ?? queue.unackedCount)
+            }, finished: {})
+    }
+
+    /// Whether this node counts the creation or the deletion of a queue. Every node of a cluster applies both, and
+    /// applies them again when it starts.
+    func countsChurn(of queue: Queue) -> Bool {
+        isServing && (queue.settings.isQuorum ? queue.settings.members.first ?? number == number : queue.isLocal)
+    }
+
+    /// Fills in the totals, with the counts of the channels and exchanges that are still there.
+    func addTotals(to figures: inout NodeFigures) {
+        var withConfirm: UInt64 = 0
+        for connection in clientConnections {
+            for channel in connection.sortedChannels where channel.phase != .ended {
+                withConfirm &+= channel.confirms.lastPublished
+                if channel.counters.publish > 0 { figures.publishers += 1 }
+            }
+        }
+        let routed = topology.sortedVirtualHosts.reduce(0 as UInt64) { $0 &+ $1.routed }
+        statistics.addTotals(to: &figures, publishedWithConfirm: withConfirm, routed: routed)
+    }
+}

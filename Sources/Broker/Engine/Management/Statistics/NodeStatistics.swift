@@ -1,0 +1,73 @@
+internal import WarrenManagementModel
+
+/// What a node has counted since it started, and when the next sample for the rates is due.
+struct NodeStatistics {
+    /// Messages of all channels, relays included.
+    var messages = MessageCounters()
+    /// The part of `messages` that the clients' own nodes count: mainly that of relay channels that have closed.
+    private var relayed = MessageCounters()
+    private(set) var samples = CounterSamples(MessageCounters())
+
+    private var isSampling = false
+    private var sampledActivity: UInt64 = 0
+    private var quietSamples = 0
+
+    // For Prometheus. A message adds nothing here: channels and exchanges hand their counts over when they end.
+    private var connectionsOpened = 0
+    private var channelsOpened = 0
+    private var queuesDeclared = 0
+    private var queuesCreated = 0
+    private var queuesDeleted = 0
+    private var publishedWithConfirm: UInt64 = 0
+    private var routed: UInt64 = 0
+
+    mutating func connectionOpened() { connectionsOpened += 1 }
+    mutating func channelOpened() { channelsOpened += 1 }
+    mutating func channelEnded(publishedWithConfirm count: UInt64) { publishedWithConfirm &+= count }
+    mutating func queueDeclared() { queuesDeclared += 1 }
+    mutating func queueCreated() { queuesCreated += 1 }
+    mutating func queueDeleted() { queuesDeleted += 1 }
+    mutating func virtualHostDeleted(routed count: UInt64) { routed &+= count }
+
+    /// Starts the counts of messages and queues again, so that they do not include what a recovery has restored.
+    mutating func forgetRecovery() {
+        messages = MessageCounters()
+        (queuesDeclared, queuesCreated, queuesDeleted, publishedWithConfirm, routed) = (0, 0, 0, 0, 0)
+    }
+
+    /// Leaves out messages of a client of another node.
+    mutating func exclude(_ counters: MessageCounters) { relayed = relayed.plus(counters) }
+
+    /// `messages` without those that `exclude` has left out.
+    var ownMessages: MessageCounters { messages.minus(relayed) }
+
+    /// Fills in the totals. The arguments are the counts of the channels and exchanges that are still there.
+    func addTotals(to figures: inout NodeFigures, publishedWithConfirm: UInt64, routed: UInt64) {
+        figures.connectionsOpened = connectionsOpened
+        figures.channelsOpened = channelsOpened
+        figures.queuesDeclared = queuesDeclared
+        figures.queuesCreated = queuesCreated
+        figures.queuesDeleted = queuesDeleted
+        figures.publishedWithConfirm = Int(clamping: self.publishedWithConfirm &+ publishedWithConfirm)
+        figures.routed = Int(clamping: self.routed &+ routed)
+    }
+
+    // MARK: Samples
+
+    /// Begins to sample if `activity` has changed since the last sample; returns whether a timer must be set.
+    mutating func beginSampling(activity: UInt64) -> Bool {
+        guard !isSampling, activity != sampledActivity else { return false }
+        isSampling = true
+        return true
+    }
+
+    /// Returns whether another sample must follow. After the last event there are two more, which bring the rates to 0.
+    mutating func sample(_ counters: MessageCounters, activity: UInt64, at now: Instant) -> Bool {
+        samples.record(counters, at: now)
+        quietSamples = activity == sampledActivity ? quietSamples + 1 : 0
+        sampledActivity = activity
+        isSampling = quietSamples < 2
+        if !isSampling { quietSamples = 0 }
+        return isSampling
+    }
+}

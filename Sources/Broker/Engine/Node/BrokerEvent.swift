@@ -1,0 +1,88 @@
+/// A broker event that becomes one line of the log. The log counts equal events instead of repeating them, so an event
+/// names neither a port nor a time. Names that clients chose are included unchanged, passwords never.
+package enum BrokerEvent: Hashable, Sendable {
+    /// How serious an event is.
+    package enum Level: Sendable {
+        /// Normal operation.
+        case info
+        /// A problem of one client or one part of the broker.
+        case warning
+        /// Service is lost until an operator restores it.
+        case error
+    }
+
+    /// A login was refused, over AMQP or HTTP.
+    case loginRefused(user: String, address: String)
+    /// The broker closed a connection.
+    case connectionClosed(user: String, address: String, reason: String)
+    /// The broker closed a channel because of its client.
+    case channelClosed(user: String, address: String, reason: String)
+    /// A user or a permission was set or removed, by a user of the management API or by this process.
+    case accessChanged(String, isRemoved: Bool, by: String?)
+    /// Publishers are blocked (with a reason) or may continue (nil).
+    case publishersBlocked(reason: String?)
+    /// A quorum queue that dead-letters at least once has a dead letter that no queue takes.
+    case keepsDeadLetters(queue: String, vhost: String)
+    /// The pattern of a policy gave no answer for a queue or an exchange, which therefore has the safest settings.
+    case policyInDoubt(String, cause: String)
+    /// This node leads the cluster's metadata from now on.
+    case leadsMetadata
+    /// This node leads a quorum queue from now on.
+    case leadsQueue(name: String, vhost: String)
+    /// Another node went down, or came back up.
+    case node(name: String, isUp: Bool)
+    /// False: this node reaches no majority and has closed its clients' connections. True: it serves clients again.
+    case serves(Bool)
+
+    /// How serious the event is.
+    package var level: Level {
+        switch self {
+        case .loginRefused, .connectionClosed, .channelClosed, .keepsDeadLetters, .publishersBlocked(.some),
+            .node(_, false):
+            .warning
+        case .accessChanged, .publishersBlocked(nil), .leadsMetadata, .leadsQueue, .node(_, true), .serves(true): .info
+        case .policyInDoubt, .serves(false): .error
+        }
+    }
+
+    /// The text of the log line.
+    package var text: String {
+        switch self {
+        case .loginRefused(let user, let address): "refused to log in '\(user)' from \(address)"
+        case .connectionClosed(let user, let address, let reason):
+            "closed a connection \(user.isEmpty ? "" : "of '\(user)' ")from \(address): \(reason)"
+        case .channelClosed(let user, let address, let reason):
+            "closed a channel of '\(user)' from \(address): \(reason)"
+        case .accessChanged(let what, let isRemoved, let user):
+            "\(what) was \(isRemoved ? "removed" : "set")\(user.map { " by '\($0)'" } ?? "")"
+        case .publishersBlocked(let reason?): "publishers are blocked: \(reason)"
+        case .publishersBlocked(nil): "publishers go on"
+        case .keepsDeadLetters(let name, let vhost):
+            "queue '\(name)' in vhost '\(vhost)' keeps its dead letters: no queue is bound for the first, or that queue is full"
+        case .policyInDoubt(let object, let cause):
+            "\(object) has the safest settings, because it cannot decide on \(cause)"
+        case .leadsMetadata: "leads the cluster's metadata"
+        case .leadsQueue(let name, let vhost): "leads the quorum queue '\(name)' in vhost '\(vhost)'"
+        case .node(let name, let isUp): isUp ? "\(name) is up" : "\(name) is down"
+        case .serves(let isServing):
+            isServing ? "serves clients" : "serves nobody: it does not reach more than half of all nodes"
+        }
+    }
+}
+
+extension Node {
+    /// Hands an event to the log.
+    func report(_ event: BrokerEvent) { configuration.report(event, configuration.name) }
+}
+
+extension Connection {
+    /// The client's address without the port.
+    var address: String { peer.lastIndex(of: ":").map { String(peer[..<$0]) } ?? peer }
+
+    /// Logs why the broker closes the connection. A relayed connection is logged by the node that its client uses. A
+    /// shutdown of the broker is not logged: it is no client's error.
+    func reportClose(_ reason: String) {
+        guard !isRelay, !node.isShuttingDown, phase != .closing, phase != .closed else { return }
+        node.report(.connectionClosed(user: user, address: address, reason: reason))
+    }
+}

@@ -1,0 +1,22 @@
+/// A moment on a node's clock, which never goes back, in nanoseconds. The node's caller passes the time in, so that the
+/// simulator can control it.
+package struct Instant: Hashable, Comparable, Sendable {
+    /// Nanoseconds since the clock's beginning.
+    package let nanoseconds: UInt64
+
+    /// The moment `nanoseconds` after the clock's beginning.
+    package init(nanoseconds: UInt64) { self.nanoseconds = nanoseconds }
+
+    /// Earlier moments are smaller.
+    package static func < (left: Instant, right: Instant) -> Bool { left.nanoseconds < right.nanoseconds }
+
+    /// The moment `milliseconds` later.
+    package func advanced(milliseconds: UInt64) -> Instant {
+        Instant(nanoseconds: nanoseconds &+ milliseconds &* 1_000_000)
+    }
+
+    /// Whole milliseconds from `earlier` to here; 0 when `earlier` is later.
+    package func milliseconds(since earlier: Instant) -> UInt64 {
+        nanoseconds > earlier.nanoseconds ? (nanoseconds - earlier.nanoseconds) / 1_000_000 : 0
+    }
+}

@@ -1,0 +1,140 @@
+internal import WarrenAMQP
+
+/// Requests of the control plane, which are answered by a callback instead of a frame.
+extension Node {
+    /// Carries out a request and calls `completed` on the loop when it has been answered.
+    func request(_ request: Request, in host: String, completed: @escaping (Answer) -> Void) {
+        guard let virtualHost = topology.virtualHosts[host] else {
+            completed(.failed(ProtocolException(.notFound, "no vhost '\(host)'")))
+            return
+        }
+        guard isServing else { return completed(.failed(.notServing(configuration.name))) }
+        submit(request, from: .control(awaitAnswer(completed)), in: virtualHost)
+    }
+
+    /// Returns the number under which `completed` gets its answer: an error if there is none in time.
+    func awaitAnswer(_ completed: @escaping (Answer) -> Void) -> UInt64 {
+        let number = expectAnswer(completed)
+        timers.insert(Timer(deadline: now.advanced(milliseconds: Limits.controlMilliseconds), target: .control(number)))
+        return number
+    }
+
+    /// The same without a time limit, for work that has its own.
+    func expectAnswer(_ completed: @escaping (Answer) -> Void) -> UInt64 { controlAnswers.add(completed) }
+
+    /// Drops all requests, and tells the callers in the control plane that the node stops.
+    func failRequests() {
+        work.dropRequests()
+        for completed in controlAnswers.removeAll() { completed(.failed(.brokerStops)) }
+    }
+
+    func answerControl(_ number: UInt64, _ answer: Answer) {
+        if let completed = controlAnswers.remove(number) { return completed(answer) }
+        // The caller got an error meanwhile: the message goes back.
+        guard case .got(let entry, let queue) = answer else { return }
+        queue.quorum?.end(entry.subscription)
+        queue.putBack(entry)
+    }
+
+    /// Visits every queue that there is now in the order of declaration, some in each tick, then calls `finished`. By
+    /// default a visit must be as quick as reading counters.
+    func visitQueues(
+        perSlice: Int = Limits.countedPerSlice, _ visit: @escaping (Queue) -> Void,
+        finished: @escaping () -> Void
+    ) {
+        // With its gaps: a copy without them would hold the loop.
+        self.visit(topology.queues.slots, perSlice: perSlice, visit, finished: finished)
+    }
+
+    /// The same for some queues; gaps and deleted queues are skipped.
+    func visit(
+        _ queues: some Collection<Queue?>, perSlice: Int, _ visit: @escaping (Queue) -> Void,
+        finished: @escaping () -> Void
+    ) {
+        inTicks(
+            queues, perSlice: perSlice, { if let queue = $0, !queue.isDeleted { visit(queue) } }, finished: finished)
+    }
+
+    /// Visits the clients' connections, some in each tick, then calls `finished`.
+    func visitConnections(_ visit: @escaping (Connection) -> Void, finished: @escaping () -> Void) {
+        inTicks(clientConnections, { if $0.phase != .closed { visit($0) } }, finished: finished)
+    }
+
+    /// Visits their channels, by connection and number, some in each tick, then calls `finished`.
+    func visitChannels(_ visit: @escaping (Channel) -> Void, finished: @escaping () -> Void) {
+        // A channel does not keep its connection alive.
+        let channels = clientConnections.flatMap { connection in connection.sortedChannels.map { (connection, $0) } }
+        inTicks(channels, { if $0.1.phase != .ended { visit($0.1) } }, finished: finished)
+    }
+
+    /// Visits every delivery that clients hold, a slice a tick, and changes those for which `change`
+    /// returns something.
+    func visitUnacked(
+        _ change:
+            @escaping (Node, QueueEntry, Queue, ChannelReference, _ tag: UInt64) -> QueueEntry?,
+        finished: @escaping (Node) -> Void
+    ) {
+        var channels = sortedConnections.flatMap { connection in connection.sortedChannels.map(\.reference) }[...]
+        var after: UInt64 = 0
+        later(
+            .control { node in
+                for _ in 0..<node.slice(Limits.channelsPerSlice) {
+                    guard let reference = channels.first else {
+                        finished(node)
+                        return true
+                    }
+                    if let channel = node.channel(reference),
+                        let last = channel.unacked.update(
+                            after: after, limit: node.slice(Limits.unackedPerSlice),
+                            { change(node, $0.entry, $1, reference, $0.tag) })
+                    {
+                        after = last
+                        return false
+                    }
+                    channels = channels.dropFirst()
+                    after = 0
+                }
+                return false
+            })
+        wakeUnlessTicking()
+    }
+
+    private func inTicks<Element>(
+        _ elements: some Collection<Element>, perSlice: Int = Limits.listedPerSlice,
+        _ visit: @escaping (Element) -> Void, finished: @escaping () -> Void
+    ) {
+        var rest = elements[...]
+        let perSlice = slice(perSlice)
+        later(
+            .control { _ in
+                for element in rest.prefix(perSlice) { visit(element) }
+                rest = rest.dropFirst(perSlice)
+                if rest.isEmpty { finished() }
+                return rest.isEmpty
+            })
+    }
+}
+
+/// The callers in the control plane that wait for an answer, by the number of their request.
+struct ControlAnswers {
+    typealias Callback = (Answer) -> Void
+
+    private var waiting: [UInt64: Callback] = [:]
+    private var last: UInt64 = 0
+
+    func isAwaited(_ number: UInt64) -> Bool { waiting[number] != nil }
+
+    mutating func add(_ completed: @escaping Callback) -> UInt64 {
+        last += 1
+        waiting[last] = completed
+        return last
+    }
+
+    mutating func remove(_ number: UInt64) -> Callback? { waiting.removeValue(forKey: number) }
+
+    /// Returns the callbacks, the oldest first.
+    mutating func removeAll() -> [Callback] {
+        defer { waiting = [:] }
+        return waiting.sorted { $0.key < $1.key }.map(\.value)
+    }
+}

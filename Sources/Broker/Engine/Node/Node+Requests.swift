@@ -1,0 +1,305 @@
+internal import WarrenAMQP
+internal import WarrenJournal
+
+/// A request that waits to be carried out.
+struct PendingRequest {
+    let request: Request
+    let origin: Origin
+    let virtualHost: VirtualHost
+    /// Set once it has had to wait in `ClassicQueue.catchUp`: for messages up to an arrival, until a deadline.
+    var wait: (arrival: UInt64, deadline: Instant)?
+}
+
+/// A topology change that waits to be applied.
+struct Proposal {
+    let change: TopologyChange
+    let origin: Origin
+    /// The queue's id if the change deletes an expired queue: it is dropped if a client uses the queue before.
+    var unused: UInt64?
+}
+
+/// Carries out requests: reads are answered directly, all else becomes a topology change.
+extension Node {
+    /// Requests that wait to be carried out; for tests.
+    var requestCount: Int { work.requestCount }
+
+    func submit(_ request: Request, from origin: Origin, in host: VirtualHost) {
+        if case .declareQueue = request, !isRelayed(origin) { statistics.queueDeclared() }
+        submit(PendingRequest(request: request, origin: origin, virtualHost: host))
+    }
+
+    func submit(_ pending: PendingRequest) {
+        work.add(pending)
+        alarms.noteWork()
+    }
+
+    /// Requests wait until the node's metadata has caught up with the cluster, and until it may deliver.
+    var takesRequests: Bool { isServing && store.isStartDurable }
+
+    func carryOutRequests() {
+        guard takesRequests else { return }
+        applyProposals()
+        var budget = slice(Limits.sliceEntries)
+        for _ in 0..<slice(Limits.requestsPerTick) {
+            guard budget > 0, let pending = work.nextRequest() else { return }
+            let classic = pending.request.queueName.flatMap { pending.virtualHost.queuesByName[$0]?.classic }
+            if let classic, !classic.catchUp(before: pending, budget: &budget) { continue }
+            do throws(ProtocolException) {
+                if let outcome = try carryOut(pending.request, from: pending.origin, in: pending.virtualHost) {
+                    if pending.request.isAboutTopology {
+                        answerDurably(pending.origin, outcome)
+                    } else {
+                        answer(pending.origin, outcome)
+                    }
+                }
+            } catch {
+                // Earlier answers, which may wait for the disk, come first.
+                answerDurably(pending.origin, .failed(error))
+            }
+            // The next request may use what this one declares, even from another channel.
+            applyProposals()
+        }
+    }
+
+    /// Proposes a topology change for the control plane.
+    func change(_ change: TopologyChange, completed: @escaping (Answer) -> Void) {
+        guard isServing else { return completed(.failed(.notServing(configuration.name))) }
+        work.add(Proposal(change: change, origin: .control(expectAnswer(completed))))
+    }
+
+    /// Queues a topology change; the request is answered when the change has been applied.
+    private func propose(_ change: TopologyChange, from origin: Origin) -> Answer? {
+        work.add(Proposal(change: change, origin: origin))
+        return nil
+    }
+
+    /// Applies the queued topology changes. A single node applies them in the order of arrival; a cluster member hands
+    /// them to the metadata group, which decides the order.
+    func applyProposals() {
+        if let cluster {
+            while let proposal = work.nextProposal() { cluster.metadata.propose(proposal, in: cluster) }
+            return
+        }
+        while let proposal = work.nextProposal() {
+            let concernsDurable = survives(proposal.change)
+            let outcome = apply(proposal.change, index: topology.index + 1)
+            // A failed change has changed nothing.
+            let survives = if case .failed = outcome { false } else { concernsDurable }
+            if survives { store.topology.journal(proposal.change, index: topology.index) }
+            let hasCascade = store.topology.journalCascade()
+            var binding: Channel?
+            if case .bind = proposal.change, case .channel(let reference) = proposal.origin {
+                binding = channel(reference)
+            }
+            binding?.bound()
+            defer { binding?.replay() }
+            if survives || hasCascade {
+                // The answer promises that the change survives a restart.
+                store.whenDurable(.answer(proposal.origin, outcome))
+            } else {
+                answerDurably(proposal.origin, outcome)
+            }
+        }
+    }
+
+    /// Answers a request that changed nothing, once the earlier changes that it relies on are durable, and in a cluster
+    /// known to all nodes.
+    private func answerDurably(_ origin: Origin, _ answer: Answer) {
+        if let cluster {
+            cluster.metadata.tell(origin, answer)
+        } else if !store.topology.isDurable {
+            store.whenDurable(.answer(origin, answer))
+        } else {
+            self.answer(origin, answer)
+        }
+    }
+
+    func answer(_ origin: Origin, _ answer: Answer) {
+        switch origin {
+        case .channel(let reference):
+            if let channel = channel(reference), channel.isAwaitingAnswer {
+                channel.answered(answer)
+            } else if case .got(let entry, let queue) = answer {
+                // The channel has ended before it saw the message.
+                queue.putBack(entry)
+            }
+        case .control(let number):
+            // A caller that has changed a policy relies on it from now on.
+            if policyRollout.isRunning, case .done = answer { return policyRollout.answerWhenFinished(number) }
+            answerControl(number, answer)
+        case .node, .check:
+            break
+        }
+    }
+
+    /// The answer, or nil when it comes later.
+    private func carryOut(
+        _ request: Request, from origin: Origin, in host: VirtualHost
+    ) throws(ProtocolException) -> Answer? {
+        switch request {
+        case .declareExchange(let name, let type, let flags, let passive):
+            return try declareExchange(name, type, flags, passive: passive, from: origin, in: host)
+        case .deleteExchange(let name, let ifUnused):
+            return propose(.deleteExchange(virtualHost: host.name, name: name, ifUnused: ifUnused), from: origin)
+        case .declareQueue(let name, let settings, let passive):
+            return try declareQueue(request, name, settings, passive: passive, from: origin, in: host)
+        case .deleteQueue(let name, let ifUnused, let ifEmpty):
+            return try deleteQueue(request, name, ifUnused: ifUnused, ifEmpty: ifEmpty, from: origin, in: host)
+        case .consume(let name, let consume, _):
+            let queue = try usableQueue(name, by: origin, in: host)
+            try ConsumerArguments.check(consume.arguments, of: queue)
+            return try queue.carryOut(request, from: origin)
+        case .purgeQueue(let name), .get(let name, _):
+            return try usableQueue(name, by: origin, in: host).carryOut(request, from: origin)
+        case .cancel: return .done
+        case .bind(let exchange, let binding):
+            return try bind(exchange, binding, from: origin, in: host)
+        case .unbind(let exchange, let binding):
+            // Unbinding what is not bound succeeds, whatever else is wrong (RabbitMQ, "Specification": queue.unbind is
+            // idempotent).
+            guard host.exchanges[exchange]?.has(binding) ?? false else { return .done }
+            if case .queue(let name) = binding.destination { _ = try usableQueue(name, by: origin, in: host) }
+            return propose(.unbind(virtualHost: host.name, exchange: exchange, binding), from: origin)
+        case .reap(let id):
+            guard let queue = queue(id: id) else { return .done }
+            let isOwnerless = hasNoOwner(queue)
+            guard isOwnerless || queue.isUnusedTooLong else {
+                // The queue is in use again. Its next deletion waits anew.
+                queue.stored?.deadLettering.deletion = nil
+                return .done
+            }
+            if queue.classic?.mustWait(toCarryOut: request, from: origin) == true { return .done }
+            if isOwnerless { return proposeDeletion(of: queue, from: origin) }
+            proposeEnd(ofUnused: queue)
+            return .done
+        }
+    }
+
+    /// Whether the queue must go: its last consumer, or the connection that it belongs to, has ended.
+    private func hasNoOwner(_ queue: Queue) -> Bool {
+        if queue.isAbandoned { return true }
+        guard let owner = queue.settings.exclusiveOwner else { return false }
+        return self.connections[owner]?.isFinished ?? true || self.connections[owner]?.phase == .closing
+    }
+
+    /// A queue that exists and that the asking connection may use.
+    private func usableQueue(
+        _ name: String, by origin: Origin, in host: VirtualHost
+    ) throws(ProtocolException) -> Queue {
+        guard let queue = host.queuesByName[name] else { throw .noQueue(name, host.name) }
+        if let owner = queue.settings.exclusiveOwner, owner != origin.connection || !queue.isLocal {
+            throw .locked(name, host.name)
+        }
+        return queue
+    }
+
+    /// Whether a client of another node asks.
+    private func isRelayed(_ origin: Origin) -> Bool {
+        guard case .channel(let reference) = origin else { return false }
+        return channel(reference)?.connection.isRelay ?? false
+    }
+
+    private func declareExchange(
+        _ name: String, _ type: String, _ flags: ExchangeFlags, passive: Bool, from origin: Origin,
+        in host: VirtualHost
+    ) throws(ProtocolException) -> Answer? {
+        if passive {
+            guard host.exchanges[name] != nil else { throw .noExchange(name, host.name) }
+            return .done
+        }
+        guard let kind = ExchangeKind(rawValue: type) else {
+            throw ProtocolException(
+                .commandInvalid, type.isEmpty ? "invalid exchange type ''" : "unknown exchange type '\(type)'")
+        }
+        if let alternate = flags.arguments[ExchangeArguments.alternate], alternate.text == nil {
+            throw ProtocolException(
+                .preconditionFailed,
+                "invalid type '\(alternate.erlangType)' for arg '\(ExchangeArguments.alternate)' in exchange '\(name)' "
+                    + "in vhost '\(host.name)'")
+        }
+        return propose(
+            .declareExchange(
+                virtualHost: host.name, name: name,
+                settings: ExchangeDefinition(
+                    kind: kind, isDurable: flags.isDurable, isAutoDelete: flags.isAutoDelete,
+                    isInternal: flags.isInternal, arguments: flags.arguments)),
+            from: origin)
+    }
+
+    private func bind(
+        _ exchange: String, _ binding: Binding, from origin: Origin, in host: VirtualHost
+    ) throws(ProtocolException) -> Answer? {
+        guard let source = host.exchanges[exchange] else { throw .noExchange(exchange, host.name) }
+        switch binding.destination {
+        case .queue(let name): _ = try usableQueue(name, by: origin, in: host)
+        case .exchange(let name): if host.exchanges[name] == nil { throw .noExchange(name, host.name) }
+        }
+        if source.settings.kind == .headers { try HeadersMatch.check(binding.arguments) }
+        return propose(.bind(virtualHost: host.name, exchange: exchange, binding), from: origin)
+    }
+
+    private func declareQueue(
+        _ request: Request, _ name: String, _ settings: QueueDefinition, passive: Bool, from origin: Origin,
+        in host: VirtualHost
+    ) throws(ProtocolException) -> Answer? {
+        if name.hasPrefix(DirectReplyTo.name) { return try declareReplies(request, name, from: origin, in: host) }
+        let settings = passive ? settings : withDefaultType(settings, of: name, in: host)
+        // The owner of an exclusive queue may have gone, and this node may not have applied the queue's deletion yet: the
+        // metadata decides whether the name is free.
+        if let known = host.queuesByName[name], !known.isLocal, passive || known.settings.exclusiveOwner == nil {
+            if passive { _ = try usableQueue(name, by: origin, in: host) } else { try checkEquivalent(known, settings) }
+            // Only the queue's home or leader knows what is in it.
+            return try known.carryOut(request, from: origin)
+        }
+        // A queue without an owner is deleted when its last dead letters have gone out. The declaration waits for that,
+        // and then makes a new queue.
+        if let known = host.queuesByName[name], hasNoOwner(known), let classic = known.classic {
+            // Other nodes ask passively for their clients.
+            if classic.deadLettering.deletion != nil, isRelayed(origin) { return .moved }
+            if !passive, classic.mustWait(toCarryOut: request, from: origin) { return nil }
+        }
+        if passive { return try usableQueue(name, by: origin, in: host).carryOut(request, from: origin) }
+        do throws(ProtocolException) {
+            try QueueArguments.check(settings, queue: name, virtualHost: host.name)
+        } catch {
+            // Such arguments must not make a queue, but an existing one only compares those that it knows.
+            guard let known = host.queuesByName[name] else { throw error }
+            try checkEquivalent(known, settings)
+            return try known.carryOut(request, from: origin)
+        }
+        try checkQueueLimit(for: name, in: host)
+        return propose(.declareQueue(virtualHost: host.name, name: name, settings: settings), from: origin)
+    }
+
+    private func deleteQueue(
+        _ request: Request, _ name: String, ifUnused: Bool, ifEmpty: Bool, from origin: Origin, in host: VirtualHost
+    ) throws(ProtocolException) -> Answer? {
+        // Deleting what does not exist succeeds (RabbitMQ, "Specification": queue.delete is idempotent).
+        guard host.queuesByName[name] != nil else { return .removed(messages: 0) }
+        let queue = try usableQueue(name, by: origin, in: host)
+        // Only the home knows whether the queue is used or empty, so it decides. If the home is down, an unconditional
+        // delete is proposed from here.
+        if let relayed = queue.relayed, !ifUnused, !ifEmpty, cluster?.isUp(relayed.home) == false {
+            return proposeDeletion(of: queue, from: origin)
+        }
+        return try queue.carryOut(request, from: origin)
+    }
+
+    /// Deletes a queue, whatever is in it.
+    func proposeDeletion(of queue: Queue, from origin: Origin) -> Answer? {
+        propose(.deleteQueue(virtualHost: queue.virtualHost.name, name: queue.name, id: queue.id), from: origin)
+    }
+
+    /// Proposes to delete an expired queue. Unlike other deletions, this one is dropped if it is not applied in time or
+    /// if a client uses the queue again; it is proposed again while the queue stays unused.
+    private func proposeEnd(ofUnused queue: Queue) {
+        guard cluster?.metadata.isEndProposed(ofUnused: queue.id) != true else { return }
+        let change = TopologyChange.deleteQueue(virtualHost: queue.virtualHost.name, name: queue.name, id: queue.id)
+        work.add(Proposal(change: change, origin: .check, unused: queue.id))
+    }
+
+    func exclusiveUse(_ queue: Queue) -> ProtocolException {
+        ProtocolException(
+            .accessRefused, "queue '\(queue.name)' in vhost '\(queue.virtualHost.name)' in exclusive use")
+    }
+}

@@ -1,0 +1,110 @@
+internal import WarrenAMQP
+
+/// The timers of a node.
+extension Node {
+    /// Timers that have not fired; for tests.
+    var timerCount: Int { timers.count }
+
+    /// Looks at a connection's deadlines in the next tick.
+    func watch(_ connection: Connection) {
+        watch(connection, until: now)
+    }
+
+    /// Each connection has one deadline: a timer for an earlier one is ignored when it fires.
+    func watch(_ connection: Connection, until deadline: Instant) {
+        connection.deadline = deadline
+        timers.insert(Timer(deadline: deadline, target: .connection(connection.id)))
+    }
+
+    /// Looks at the queue's head at `deadline`, for example for expired messages.
+    func watch(_ queue: Queue, until deadline: Instant) {
+        timers.insert(Timer(deadline: deadline, target: .queue(queue.id)))
+    }
+
+    /// Regularly looks for deliveries that are unacknowledged for too long, while there are connections.
+    func watchDeliveryAcks() {
+        guard !isWatchingDeliveryAcks, let timeout = configuration.deliveryAckTimeout, !connections.isEmpty else {
+            return
+        }
+        isWatchingDeliveryAcks = true
+        let interval = min(max(timeout / 2, 1), Limits.deliveryAckCheckMilliseconds)
+        timers.insert(Timer(deadline: now.advanced(milliseconds: interval), target: .deliveryAcks))
+    }
+
+    func checkDeliveryAcks() {
+        isWatchingDeliveryAcks = false
+        guard let timeout = configuration.deliveryAckTimeout else { return }
+        for connection in sortedConnections {
+            for channel in connection.sortedChannels { channel.checkDeliveryAcks(timeout: timeout) }
+        }
+        watchDeliveryAcks()
+    }
+
+    /// Checks at `deadline` whether the queue has expired for lack of use.
+    func watchUse(of queue: Queue, until deadline: Instant) {
+        timers.insert(Timer(deadline: deadline, target: .queueUse(queue.id)))
+    }
+
+    func useIsDue(_ id: UInt64) {
+        guard let queue = queue(id: id), let classic = queue.stored, classic.useIsDue() else { return }
+        // Try again later if the deletion fails now.
+        classic.watchUse(again: now.advanced(milliseconds: Limits.unusedRetryMilliseconds))
+        guard areLimitsFinal else { return }
+        submit(.reap(queueID: id), from: .check, in: queue.virtualHost)
+    }
+
+    func fireTimers() {
+        while let timer = timers.popDue(at: now) {
+            if timer.target != .memory { alarms.noteWork() }
+            switch timer.target {
+            case .connection(let id):
+                guard let connection = connections[id], connection.deadline == timer.deadline,
+                    let next = connection.checkTime()
+                else { continue }
+                watch(connection, until: next)
+            case .queue(let id):
+                queue(id: id)?.stored?.expiryIsDue()
+            case .memory:
+                // `checkMemory` follows in this tick; a publisher that it pauses sets the next timer.
+                alarms.timerFired()
+            case .queueUse(let id):
+                useIsDue(id)
+            case .quorumQueue(let id):
+                quorum.queue(id)?.timeIsDue()
+            case .statistics:
+                sampleStatistics()
+            case .deliveryAcks:
+                checkDeliveryAcks()
+            case .deadLetters:
+                goOnDeadLettering()
+            case .rollForward:
+                rollForward.timeIsDue()
+            case .control(let number):
+                let text = "no answer in time: the request may still be carried out"
+                answerControl(number, .failed(ProtocolException(.internalError, text)))
+            case .flush:
+                store.flushTimerFired()
+            }
+        }
+        timers.dropIdle(keeping: isNeeded)
+    }
+
+    /// Whether a timer is the one that its connection or queue waits for. An earlier timer may have replaced it, and
+    /// sets the next one when it fires.
+    private func isNeeded(_ timer: Timer) -> Bool {
+        switch timer.target {
+        case .connection(let id):
+            return connections[id]?.deadline == timer.deadline
+        case .queue(let id):
+            guard let classic = queue(id: id)?.stored else { return false }
+            return classic.watchedExpiry == timer.deadline || classic.deadLettering.retry == timer.deadline
+        case .queueUse(let id):
+            return queue(id: id)?.stored?.watchedUse == timer.deadline
+        case .control(let number):
+            return controlAnswers.isAwaited(number)
+        case .quorumQueue, .memory, .statistics, .deliveryAcks, .flush, .deadLetters, .rollForward:
+            // These are few, or due within seconds.
+            return true
+        }
+    }
+}

@@ -1,0 +1,347 @@
+internal import WarrenAMQP
+internal import WarrenAuth
+internal import WarrenBasics
+package import WarrenJournal
+
+/// A broker node: a synchronous state machine for one event loop.
+///
+/// Connections take bytes in (`Connection.receive`); then `tick` carries out what they asked for, delivers, and tells
+/// the transports what to send. Time comes in as an argument; nothing in here waits, locks, or reads a clock.
+/// Not thread-safe: everything happens on the loop that drives it.
+package final class Node {
+    let configuration: NodeConfiguration
+    /// The number of this start of the node: higher than at every earlier start.
+    @exclusivity(unchecked) var incarnation: UInt64
+    /// The time of the tick or of the bytes being handled.
+    @exclusivity(unchecked) package internal(set) var now: Instant
+    let startedAt: Instant
+
+    // Every message uses these, so access is not checked. Their methods never call back into the node.
+    @exclusivity(unchecked) var topology: Topology
+    @exclusivity(unchecked) var alarms: Alarms
+    @exclusivity(unchecked) var statistics = NodeStatistics()
+    @exclusivity(unchecked) var work = WorkLists()
+
+    let store: MessageStore
+    var router = Router()
+    private var random: SplitMix64
+
+    /// The commit whose slice is being carried out.
+    @exclusivity(unchecked) var committing: TransactionEnd?
+    var failedLogins = FailedLogins()
+    /// Channels whose publishes wait for the disk, by the publisher number in `MessageRecord`.
+    @exclusivity(unchecked) var publishers = Publishers()
+    var isShuttingDown = false
+    /// Called once when the disk fails: the node is of no use afterwards.
+    package var onStorageFailure: ((StorageError) -> Void)?
+
+    var clientCounts: ClientCounts
+    let policyRollout = PolicyRollout()
+
+    /// The node's members of Raft groups.
+    let replicas = Replicas()
+    let quorum = QuorumQueues()
+    /// Transactions between this node and others.
+    let rollForward = RollForward()
+    /// Raft groups found in the journal that the node has not joined yet.
+    var storedGroups = StoredGroups()
+    /// The node's membership in its cluster; nil for a single node.
+    private(set) var cluster: ClusterMember?
+    /// Whether a mirror is so far behind that publishers must wait.
+    @exclusivity(unchecked) var isMirrorBehind = false
+    private(set) lazy var firehose = Firehose(node: self)
+    private(set) lazy var waitingReplies = WaitingReplies(node: self)
+    /// Where confirms of watched queues are counted.
+    let recorder: TimelineRecorder?
+
+    var connections: [ConnectionID: Connection] = [:]
+    var lastConnection: UInt64 = 0
+
+    @exclusivity(unchecked) var deadLetters = DeadLetterTurn()
+    var timers = Timers()
+    var controlAnswers = ControlAnswers()
+    private(set) var isTicking = false
+    var isWatchingDeliveryAcks = false
+
+    #if PLANTED_FAULTS
+        /// A deliberate bug, which only tests set, to show that their checks find it.
+        package var plantedFault: PlantedFault?
+    #endif
+
+    /// Called when an event outside a tick needs one.
+    package var wake: (() -> Void)?
+
+    /// A node with the virtual host "/" and nothing in it.
+    package init(_ configuration: NodeConfiguration, now: Instant) {
+        self.configuration = configuration
+        incarnation = configuration.cluster?.incarnation ?? configuration.incarnation
+        self.now = now
+        startedAt = now
+        recorder = configuration.cluster?.recorder
+        topology = Topology(hasGuest: configuration.users.hasGuest)
+        alarms = Alarms(memoryLimit: configuration.memoryLimit, now: now)
+        clientCounts = ClientCounts(isShared: configuration.cluster != nil)
+        store = MessageStore(configuration)
+        random = SplitMix64(seed: configuration.seed)
+        store.attach(to: self)
+        if let cluster = configuration.cluster { self.cluster = ClusterMember(cluster, node: self) }
+    }
+
+    deinit {
+        for connection in connections.values { connection.dissolve() }  // order-free: each by itself
+        for host in topology.virtualHosts.values { host.dissolve() }  // order-free: each by itself
+    }
+
+    // MARK: Connections
+
+    /// Brings the node's clock up to date before something is done with it between two ticks.
+    package func advance(to now: Instant) { self.now = max(self.now, now) }
+
+    /// Takes a new client at `peer` that reached this node at `local`, both "ADDRESS:PORT".
+    package func accept(peer: String, local: String = "", isFromThisMachine: Bool = true, now: Instant) -> Connection {
+        self.now = now
+        lastConnection += 1
+        statistics.connectionOpened()
+        // The virtual host is chosen by `connection.open`; until then nothing uses it.
+        let connection = Connection(
+            id: ConnectionID(lastConnection), node: self, peer: peer, local: local,
+            virtualHost: topology.defaultVirtualHost,
+            isFromThisMachine: isFromThisMachine)
+        connections[connection.id] = connection
+        // After a disk failure nothing could be stored; without a majority the node's metadata may be out of date.
+        if storageFailure != nil || !isServing { connection.close() }
+        watch(connection)
+        watchDeliveryAcks()
+        return connection
+    }
+
+    /// Hands bytes to a connection at a given time; see `Connection.receive`.
+    package func receive(_ bytes: UnsafeRawBufferPointer, on connection: Connection, now: Instant) -> Int {
+        self.now = now
+        let used = connection.receive(bytes)
+        connection.octets.received &+= UInt64(used)
+        return used
+    }
+
+    func remove(_ connection: Connection) {
+        connections[connection.id] = nil
+        alarms.removePaused { $0 === connection }
+    }
+
+    /// Closes the connection's relays and deletes its exclusive queues.
+    func connectionEnded(_ connection: Connection) {
+        connection.recount(isOpen: false)
+        for relay in connection.sortedRelays { relay.close() }
+        connection.relays = [:]
+        for id in topology.removeOwner(connection.id) {
+            submit(.reap(queueID: id), from: .node, in: connection.virtualHost)
+        }
+    }
+
+    @inline(__always)
+    func noteDirty(_ connection: Connection) {
+        if work.add(dirty: connection) { alarms.noteWork() }
+    }
+
+    // MARK: Queues
+
+    func queue(id: UInt64) -> Queue? { topology.queue(id: id) }
+
+    func register(_ queue: Queue) {
+        topology.add(queue)
+        if countsChurn(of: queue) { statistics.queueCreated() }
+        recorder?.declared(queue.id, vhost: queue.virtualHost.name, name: queue.name)
+        if let quorum = queue.quorum { return add(quorum) }
+        guard let classic = queue.classic else { return }
+        classic.watchUse()
+        if let owner = queue.settings.exclusiveOwner, queue.settings.home == cluster?.home {
+            // The owner may have disconnected before the declaration was applied.
+            if connections[owner]?.isFinished ?? true {
+                submit(.reap(queueID: queue.id), from: .node, in: queue.virtualHost)
+            } else {
+                topology.addExclusive(queue, of: owner)
+            }
+        }
+    }
+
+    /// Takes a deleted queue out of service; returns how many ready messages it had.
+    func retire(_ queue: Queue) -> Int {
+        if countsChurn(of: queue) { statistics.queueDeleted() }
+        topology.remove(queue)
+        let count = queue.quorum?.counts.messages ?? queue.stored?.readyCount ?? 0
+        queue.stored?.discardReady()
+        tellConsumers(of: queue)
+        // Requests that wait for the head are answered: there is no such queue.
+        queue.retryPostponed()
+        quorum.remove(queue.id)
+        if let replica = replicas[QuorumMember.group(of: queue.id)] { replicas.remove(replica) }
+        queue.quorum?.deleted()
+        rollForward.queueDeleted(queue.id)
+        queue.endMirroring()
+        return count
+    }
+
+    func schedule(_ queue: Queue) {
+        work.schedule(queue)
+        alarms.noteWork()
+    }
+
+    // MARK: Ticks
+
+    /// Shuts the node down: it closes its clients' connections with 320, as RabbitMQ does, fails the control plane's
+    /// pending requests, and accepts nothing more.
+    package func shutDown(now: Instant) {
+        self.now = now
+        isShuttingDown = true
+        for connection in sortedConnections {
+            connection.fail(.brokerStops)
+            connection.transport?.update(connection)
+            connection.close()
+            connection.transport?.update(connection)
+        }
+        failRequests()
+        // Refused messages may wait for the disk or for other nodes to catch up.
+        goOnDeadLettering()
+        while let task = work.nextTask() {
+            // A caller, a commit or an acknowledgement waits for these tasks; the others only concern messages in memory.
+            if case .control(let step) = task { while !step(self) {} }
+            if case .endTransaction(let end) = task { while !end.proceed(in: self) {} }
+            if case .giveBack(let deliveries) = task {
+                while deliveries.hasDecided, !deliveries.continueReturning(in: self) {}
+            }
+        }
+        // The clients' last acknowledgements may not have gone to their quorum queues yet.
+        advanceGroups()
+        store.journalStop()
+        // Hands the last records to the storage; if a batch is being written, they follow it.
+        store.flush()
+        // Other nodes must get the last acknowledgements too, for their queues and their mirrors.
+        cluster?.sendLast()
+    }
+
+    /// Carries out what has been asked for since the last tick, within this tick's limits.
+    package func tick(now: Instant) -> TickOutcome {
+        // A transport has called back during a tick: the next tick serves it.
+        guard !isTicking else { return TickOutcome(hasMore: true, nextDeadline: nil) }
+        self.now = now
+        isTicking = true
+        work.beginTick()
+        deadLetters.begin(messages: slice(Limits.deadLettersPerTick))
+        fireTimers()
+        checkMemory()
+        carryOutRequests()
+        if rollForward.isDue { rollForward.proceed() }
+        advanceGroups()
+        carryOutTasks()
+        deliver()
+        dropOverLength()
+        let hasMoreToEvict = store.evictSome()
+        store.flush()
+        for connection in work.dequeueDirty() { flush(connection) }
+        cluster?.sendRelayed()
+        isTicking = false
+        noteActivity()
+        return TickOutcome(
+            hasMore: (work.hasRequests && takesRequests) || work.hasOtherWork || hasMoreToEvict || quorum.isBusy
+                || rollForward.isDue
+                || cluster?.mirrors.isBusy == true || alarms.queueScan.isRunning,
+            nextDeadline: earliestDeadline)
+    }
+
+    /// Asks for a tick after an event outside of one.
+    func wakeUnlessTicking() { if !isTicking { wake?() } }
+
+    /// Hands the clients' commands to the quorum queues, and does the work of the Raft groups.
+    private func advanceGroups() {
+        quorum.flush()
+        if let cluster { cluster.advance() } else { replicas.advance(now: now.nanoseconds) }
+    }
+
+    private func deliver() {
+        var budget = slice(Limits.deliveriesPerTick)
+        var turns = work.scheduled.count
+        var index = 0
+        while index < work.scheduled.count, turns > 0, budget > 0 {
+            let queue = work.scheduled[index]
+            index += 1
+            turns -= 1
+            let share = min(budget, Limits.deliveriesPerTurn)
+            guard let classic = queue.stored else { continue }
+            let left = classic.deliver(budget: share)
+            budget -= share - left
+            if left == 0 {
+                work.schedule(queue)
+            } else {
+                classic.isScheduled = false
+            }
+        }
+        work.endTurns(index)
+    }
+
+    private func flush(_ connection: Connection) {
+        connection.isDirty = false
+        for channel in connection.confirming {
+            channel.hasConfirmsToSay = false
+            channel.sayConfirms()
+        }
+        connection.confirming.removeAll(keepingCapacity: true)
+        connection.transport?.update(connection)
+        guard connection.hasRoom else { return }
+        connection.resumeStalled()
+        for channel in connection.sendingBodies where channel.continueBody() {
+            connection.sendingBodies.removeAll { $0 === channel }
+            if channel.confirms.hasNews { channel.noteConfirms() }
+            channel.bodySent()
+        }
+        if connection.outbound.count > 0 { noteDirty(connection) }
+    }
+
+    // MARK: Tasks in slices
+
+    /// The size of a slice of work that usually has this size; see `NodeConfiguration.maxSlice`.
+    @inline(__always)
+    func slice(_ size: Int) -> Int { min(size, configuration.maxSlice) }
+
+    func later(_ task: SliceTask) {
+        work.add(task: task)
+        alarms.noteWork()
+    }
+
+    /// Does one slice, and while many tasks wait also others that are short: clients may cause hundreds of them in one
+    /// tick.
+    private func carryOutTasks() {
+        var budget = Limits.sliceEntries
+        for _ in 0...work.taskCount / 16 {
+            guard budget > 0, let task = work.nextTask() else { return }
+            budget -= task.sliceSize
+            guard carryOut(task) else { return work.add(task: task) }
+        }
+    }
+
+    /// Does one slice; returns whether the task is finished.
+    private func carryOut(_ task: SliceTask) -> Bool {
+        switch task {
+        case .release(let removed):
+            return removed.releaseSome(in: self)
+        case .giveBack(let returning):
+            return returning.continueReturning(in: self)
+        case .settle(let reference):
+            channel(reference)?.continueSettling()
+            return true
+        case .endTransaction(let end):
+            return end.proceed(in: self)
+        case .control(let step):
+            return step(self)
+        }
+    }
+
+    /// A random number from 0 up to, but not including, `end`.
+    func randomNumber(below end: Int) -> Int { Int(random.next() % UInt64(max(end, 1))) }
+
+    /// A unique name: the prefix and 22 random characters of RabbitMQ's alphabet (`rabbit_guid`).
+    func uniqueName(prefix: String) -> String {
+        let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_".utf8)
+        let letters = (0..<22).map { _ in alphabet[Int(random.next() & 63)] }
+        return prefix + String(decoding: letters, as: UTF8.self)
+    }
+}

@@ -1,0 +1,27 @@
+/// A node's event loop, as code outside it uses it: the control plane.
+///
+/// Work crosses over once per request or batch, never per message.
+package protocol NodeLoop: Sendable {
+    /// Runs `work` once on the node's loop, then a tick. Passes nil if the node has stopped.
+    func perform(_ work: @escaping @Sendable (Node?) -> Void)
+
+    /// Runs `work` on the loop and waits for its single reply, which may come in a later tick. Returns nil if the node
+    /// has stopped, or stops meanwhile.
+    func ask<Value: Sendable>(
+        _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
+    ) async -> Value?
+}
+
+extension NodeLoop {
+    /// Runs `work` by `perform` and waits for the reply.
+    package func ask<Value: Sendable>(
+        _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
+    ) async -> Value? {
+        await withCheckedContinuation { continuation in
+            perform { node in
+                guard let node else { return continuation.resume(returning: nil) }
+                work(node) { continuation.resume(returning: $0) }
+            }
+        }
+    }
+}

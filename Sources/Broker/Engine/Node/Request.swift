@@ -1,0 +1,90 @@
+internal import WarrenAMQP
+
+/// Who gets the answer to a request. An answer for a closed channel is dropped.
+enum Origin: Hashable {
+    /// A channel, suspended until the answer comes.
+    case channel(ChannelReference)
+    /// The control plane, by the number of its request.
+    case control(UInt64)
+    /// The node itself, which needs no answer. A cluster tries until the request has been carried out.
+    case node
+    /// A regular check of the node, which needs no answer. A cluster gives the request up after a while, because it may
+    /// be out of date by then. The next check asks again if necessary.
+    case check
+
+    /// The connection that asks, to check access to exclusive queues.
+    var connection: ConnectionID? {
+        if case .channel(let reference) = self { return reference.connection }
+        return nil
+    }
+
+    /// The number of the control plane's request.
+    var control: UInt64? { if case .control(let number) = self { number } else { nil } }
+}
+
+/// Names one opening of a channel; a channel opened later under the same number is another one.
+struct ChannelReference: Hashable {
+    let connection: ConnectionID
+    let number: UInt16
+    let opening: UInt64
+}
+
+/// A request about the topology or a queue. It is answered in the same tick or a later one, never within the call.
+enum Request {
+    case declareExchange(name: String, type: String, settings: ExchangeFlags, passive: Bool)
+    case deleteExchange(name: String, ifUnused: Bool)
+    case declareQueue(name: String, settings: QueueDefinition, passive: Bool)
+    case deleteQueue(name: String, ifUnused: Bool, ifEmpty: Bool)
+    case purgeQueue(name: String)
+    case bind(exchange: String, Binding)
+    case unbind(exchange: String, Binding)
+    case consume(queue: String, BasicConsume, prefetch: Int)
+    case get(queue: String, noAck: Bool)
+    /// Lets a classic queue deliver what it has for its consumers, before one of them is cancelled.
+    case cancel(queue: String)
+    /// Deletes a queue that has lost its owner's connection or its last consumer, or that has expired.
+    case reap(queueID: UInt64)
+
+    /// Whether the answer depends on what is declared and bound.
+    var isAboutTopology: Bool {
+        switch self {
+        case .declareExchange, .deleteExchange, .declareQueue, .deleteQueue, .bind, .unbind: true
+        case .purgeQueue, .consume, .get, .cancel, .reap: false
+        }
+    }
+
+    /// The queue on whose messages the answer depends.
+    var queueName: String? {
+        switch self {
+        case .declareQueue(let name, _, _), .deleteQueue(let name, _, _), .purgeQueue(let name),
+            .consume(let name, _, _),
+            .get(let name, _), .cancel(let name):
+            name
+        case .declareExchange, .deleteExchange, .bind, .unbind, .reap: nil
+        }
+    }
+}
+
+/// The flags of `exchange.declare`.
+struct ExchangeFlags {
+    var isDurable = false
+    var isAutoDelete = false
+    var isInternal = false
+    var arguments = FieldTable()
+}
+
+/// The answer to a request.
+enum Answer {
+    case done
+    case declared(queue: String, messages: Int, consumers: Int)
+    /// Messages that a purge or a deletion removed.
+    case removed(messages: Int)
+    /// With its queue, because the consumer does not keep it alive.
+    case consuming(Consumer, Queue)
+    case got(QueueEntry, Queue)
+    case empty
+    /// Another node leads the queue by now, or it is about to be deleted. Only for clients of other nodes: their own
+    /// node asks again.
+    case moved
+    case failed(ProtocolException)
+}

@@ -1,0 +1,86 @@
+internal import WarrenJournal
+
+/// Work too long for one tick, done a slice at a time.
+enum SliceTask {
+    /// Messages that a purge or a deletion removed.
+    case release(PendingRelease)
+    /// Deliveries of a channel that ended.
+    case giveBack(Returning)
+    /// A `multiple` settlement of very many deliveries.
+    case settle(ChannelReference)
+    /// A transaction being committed or rolled back.
+    case endTransaction(TransactionEnd)
+    /// Any other work; returns whether it is finished.
+    case control((Node) -> Bool)
+
+    /// About how many entries its next slice handles; more if it needs several slices.
+    var sliceSize: Int {
+        switch self {
+        case .release(let removed): removed.count
+        case .giveBack(let returning): returning.count
+        case .settle, .endTransaction: Limits.sliceEntries
+        // Such work has slices of its own, most of them short.
+        case .control: Limits.sliceEntries / 8
+        }
+    }
+}
+
+/// Messages being released.
+final class PendingRelease {
+    private var removed: RemovedEntries
+
+    init(_ removed: consuming RemovedEntries) { self.removed = removed }
+
+    var count: Int { removed.count }
+
+    /// Releases one slice; returns whether nothing is left.
+    func releaseSome(in node: Node) -> Bool {
+        var budget = node.slice(Limits.sliceEntries)
+        while budget > 0, !removed.ready.isEmpty {
+            node.store.forget(removed.ready.first)
+            removed.ready.removeFirst()
+            budget -= 1
+        }
+        while budget > 0, let entry = removed.sorted.popFirst() {
+            node.store.forget(entry)
+            budget -= 1
+        }
+        return removed.count == 0
+    }
+}
+
+/// Deliveries going back to their queues because their channel ended. Those that the client has settled before are
+/// settled.
+final class Returning {
+    private var unacked: Unacked
+    /// Kept alive here, because the deliveries refer to them without a reference count.
+    private let consumers: [Consumer]
+    /// Whether to skip deliveries of a transaction that is being committed.
+    private let exceptPending: Bool
+
+    init(_ unacked: consuming Unacked, _ consumers: [Consumer], exceptPending: Bool) {
+        self.unacked = unacked
+        self.consumers = consumers
+        self.exceptPending = exceptPending
+    }
+
+    var count: Int { unacked.count }
+
+    /// Whether there are still deliveries that the client has settled.
+    var hasDecided: Bool {
+        guard let decided = unacked.decided, let oldest = unacked.oldest else { return false }
+        return oldest.tag <= decided.upTo
+    }
+
+    /// Requeues or settles one slice; returns whether nothing is left.
+    func continueReturning(in node: Node) -> Bool {
+        for _ in 0..<node.slice(Limits.sliceEntries) {
+            guard let delivery = unacked.popFirst() else { return true }
+            if exceptPending, delivery.state == .pending { continue }
+            var settlement = Settlement.requeue
+            if let decided = unacked.decided, delivery.tag <= decided.upTo { settlement = decided.settlement }
+            node.settle(delivery.entry, of: delivery.queue.takeUnretainedValue(), settlement)
+        }
+        return unacked.count == 0
+    }
+}

@@ -1,0 +1,70 @@
+internal import WarrenAMQP
+
+/// What the properties of a publish ask of the broker: copies for the keys in `CC` and `BCC`, and replies to the
+/// publisher's channel. See `ContentHeaderScan.hasAddresses`.
+struct Addressing {
+    /// More routing keys, each once.
+    private(set) var copies: [[UInt8]] = []
+    /// The keys of `BCC`, each once. They are stored beside the routing key, for the message's dead letters.
+    private(set) var blindCopies: [[UInt8]] = []
+    /// The content header for the queues: without `BCC`, and with the address of the channel as `reply_to`.
+    let header: [UInt8]
+
+    /// `replyAddress` is nil if the publisher does not consume replies. Throws RabbitMQ's errors.
+    init(_ payload: UnsafeRawBufferPointer, replyAddress: String?) throws(ProtocolException) {
+        guard var parts = try? HeaderParts(payload), var headers = try? parts.headers() else {
+            throw ProtocolException(.syntaxError, "content header that cannot be read")
+        }
+        if parts.replyTo?.withUnsafeBytes(DirectReplyTo.isName) == true {
+            guard let replyAddress else {
+                throw ProtocolException(.preconditionFailed, "fast reply consumer does not exist")
+            }
+            parts.replyTo = Array(replyAddress.utf8)
+        }
+        for name in [CopyHeader.open.rawValue, CopyHeader.blind.rawValue] {
+            guard let value = headers[name] else { continue }
+            guard case .array = value else {
+                throw ProtocolException(
+                    .preconditionFailed,
+                    "invalid message: {unacceptable_type_in_header,\"\(name)\",\(value.erlangType)}"
+                )
+            }
+            copies += value.routingKeys
+        }
+        if let blind = headers[CopyHeader.blind.rawValue] {
+            blindCopies = blind.routingKeys.distinct
+            headers = FieldTable(headers.pairs.filter { $0.name != CopyHeader.blind.rawValue })
+            parts.setHeaders(headers)
+        }
+        header = parts.payload
+        copies = copies.distinct
+        guard copies.count <= Limits.copyKeys else {
+            throw ProtocolException(
+                .preconditionFailed,
+                "invalid message: CC and BCC have \(copies.count) keys; \(Limits.copyKeys) are allowed")
+        }
+        guard blindCopies.shortStrings.count <= Limits.blindCopyBytes else {
+            throw ProtocolException(
+                .preconditionFailed, "invalid message: the keys of BCC exceed \(Limits.blindCopyBytes) bytes")
+        }
+    }
+}
+
+extension FieldValue {
+    /// The keys in the value of a `CopyHeader`: those of its strings that fit into a routing key.
+    var routingKeys: [[UInt8]] {
+        guard case .array(let values) = self else { return [] }
+        return values.compactMap { if case .bytes(let key) = $0, key.count <= UInt8.max { key } else { nil } }
+    }
+}
+
+extension [[UInt8]] {
+    /// The routing keys in their order, each once.
+    var distinct: Self {
+        var seen: Set<[UInt8]> = []
+        return filter { seen.insert($0).inserted }
+    }
+
+    /// The routing keys as they are stored: each with its length octet.
+    var shortStrings: [UInt8] { flatMap { [UInt8(truncatingIfNeeded: $0.count)] + $0 } }
+}

@@ -1,0 +1,66 @@
+internal import WarrenAMQP
+internal import WarrenJournal
+
+/// Publisher confirms: what each one waits for, and sending them.
+extension Channel {
+    /// In confirm mode: numbers a publish, and registers all that its confirm waits for. That is this node's disk, the
+    /// mirrors of the local queues, and `receivers` other nodes and quorum queues. Each calls `settleConfirms` once.
+    /// Returns the number; nil outside confirm mode.
+    @inline(__always) @discardableResult
+    func registerConfirm(of publish: Publish, _ outcome: PublishOutcome, receivers: Int = 0) -> UInt64? {
+        guard isConfirming else { return nil }
+        let leaders = publish.route.isMirrored && outcome != .refused ? node.mirrorsAwaited(publish.queues) : []
+        if let recorder = node.recorder, recorder.isWatching { record(publish, outcome, except: leaders, in: recorder) }
+        let others = leaders.count + receivers
+        let number = confirms.publish(waitingFor: UInt32(clamping: others + (outcome == .settled ? 0 : 1)))
+        switch outcome {
+        case .settled: if others == 0 { noteConfirms() }
+        case .refused: settleConfirms(number, through: number, isRefused: true)
+        case .mustBeDurable:
+            // Only if the disk is all that it waits for: the disk's answer follows, and would count as a second event.
+            if others == 0, let record = publish.message.record { node.allowEarlyConfirm(number, of: self, record) }
+            node.store.confirmWhenDurable(self, publish: number)
+        }
+        for leader in leaders { leader.wait(.confirm(self, number: number)) }
+        return number
+    }
+
+    /// Puts a publish on the failover timeline. A mirrored queue's leader does that itself, when its mirrors have the
+    /// message. The publish of another node's client is recorded by that node.
+    private func record(
+        _ publish: Publish, _ outcome: PublishOutcome, except leaders: [MirrorLeader], in recorder: TimelineRecorder
+    ) {
+        guard !connection.isRelay else { return }
+        let queues = publish.queues.filter { queue in !leaders.contains { $0 === queue.mirrorLeader } }
+        recorder.published(to: queues, outcome, in: node)
+    }
+
+    /// One of the events that each of these publishes waits for has happened. With `isRefused` they get a `basic.nack`.
+    func settleConfirms(_ first: UInt64, through last: UInt64, isRefused: Bool = false) {
+        guard phase == .open else { return }
+        confirms.settle(first, through: last, refused: isRefused)
+        noteConfirms()
+    }
+
+    @inline(__always)
+    func noteConfirms() {
+        if !hasConfirmsToSay {
+            hasConfirmsToSay = true
+            connection.confirming.append(self)
+            node.noteDirty(connection)
+        }
+    }
+
+    /// Sends the confirms of this tick, unless a long body is going out on this channel.
+    func sayConfirms() {
+        guard sending == nil, phase == .open, !isMuted else { return }
+        let count = confirms.flush(
+            ack: { connection.outbound.writeMethodFrame(BasicAck(deliveryTag: $0, multiple: $1), channel: number) },
+            nack: {
+                connection.outbound.writeMethodFrame(
+                    BasicNack(deliveryTag: $0, multiple: false, requeue: false), channel: number)
+            })
+        node.statistics.messages.confirm &+= UInt64(count)
+        counters.confirm &+= UInt64(count)
+    }
+}

@@ -1,0 +1,263 @@
+internal import WarrenAMQP
+internal import WarrenBasics
+internal import WarrenJournal
+
+/// `basic.publish` (AMQP 0-9-1 §1.8.3.7): method, content header, body.
+extension Channel {
+    /// Handles a publish. When its header and its whole body follow in `rest` — nearly always — the message is
+    /// stored straight from there. Otherwise it is assembled from the frames as they come; so is one with more to do
+    /// than routing by its key.
+    func receivePublish(
+        _ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer
+    ) throws(ProtocolException) -> Int? {
+        // Each read of the unowned reference costs two atomic operations: read it once.
+        let node: Node = node
+        if node.alarms.isShort {
+            connection.block()
+            return nil
+        }
+        if connection.hasPublishedItsShare(in: node) || node.isDiskBehind {
+            connection.pauseReading()
+            return nil
+        }
+        let publish = try PublishMethod(frame.payload)
+        let route = try route(publish, in: node)
+        if publish.isImmediate { throw .notImplemented("immediate=true") }
+        if route.mayLeaveNode, isBackedUp(route) {
+            connection.pauseReading()
+            return nil
+        }
+        return try receiveContent(publish.key, on: route, isMandatory: publish.isMandatory, frame, rest, in: node)
+    }
+
+    /// A publish that another node has routed for its client.
+    func receiveRelayPublish(
+        _ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer
+    ) throws(ProtocolException) -> Int? {
+        // While memory is short, a transaction that has come in part is read to its end: only its commit frees its
+        // memory.
+        let hasBegun = transaction?.publishes.isEmpty == false
+        let isFull =
+            hasBegun ? node.alarms.isDiskShort : node.alarms.isShort || connection.hasPublishedItsShare(in: node)
+        if isFull || node.isDiskBehind {
+            connection.pauseReading()
+            return nil
+        }
+        guard let (route, key) = relayRoute(frame.payload) else {
+            throw ProtocolException(.frameError, "publish on a relay with arguments that cannot be read")
+        }
+        return try receiveContent(key, on: route, isMandatory: false, frame, rest, in: node)
+    }
+
+    /// Goes on with the content of a publish: at once if it is all there.
+    @inline(__always)
+    private func receiveContent(
+        _ key: UnsafeRawBufferPointer, on route: Route, isMandatory: Bool, _ frame: ParsedFrame,
+        _ rest: UnsafeRawBufferPointer, in node: Node
+    ) throws(ProtocolException) -> Int {
+        if let (content, body, used) = wholeContent(in: rest, after: frame.byteCount), !content.scan.hasAddresses,
+            !node.topology.isTracing
+        {
+            try check(content)
+            let lifetime = try Expiration.milliseconds(content.scan.expiration)
+            let queues = route.queues(for: content.payload)
+            var record: RecordPosition?
+            if !queues.isEmpty || isMandatory || !route.replies.isEmpty {
+                let fresh = node.store.memory.allocate(
+                    MessageRecord.byteCount(
+                        key: key.count, header: content.payload.count, body: body.count, isChunked: false))
+                let target = MessageRecord.begin(
+                    node.store.memory.bytes(of: fresh), key: key, header: content.payload,
+                    bodyBytes: body.count, isChunked: false)
+                if let start = body.baseAddress { target.copyMemory(from: start, byteCount: body.count) }
+                record = fresh
+            }
+            let message = PublishedMessage(
+                record: record, bodyBytes: body.count, isPersistent: content.scan.deliveryMode == 2, lifetime: lifetime,
+                isMandatory: isMandatory)
+            accept(Publish(message: message, route: route, queues: queues), in: node)
+            return used
+        }
+        assembly = PublishAssembly(route: route, key: Array(key), isMandatory: isMandatory)
+        #if PLANTED_FAULTS
+            if node.plantedFault == .confirmBeforeEnqueue, isConfirming {
+                _ = confirms.publish(waitingFor: 0)
+                noteConfirms()
+            }
+        #endif
+        return frame.byteCount
+    }
+
+    @inline(__always)
+    private func route(_ publish: PublishMethod, in node: Node) throws(ProtocolException) -> Route {
+        if let known = lastRoute, known.answers(publish.key, version: node.topology.version) { return known }
+        return try newRoute(publish)
+    }
+
+    private func newRoute(_ publish: PublishMethod) throws(ProtocolException) -> Route {
+        guard
+            let route = node.router.route(
+                key: publish.key, exchange: publish.exchange, routingKey: publish.routingKey,
+                in: connection.virtualHost, node: node)
+        else {
+            try connection.checkPublish(publish, on: nil)
+            throw .noExchange(String(decoding: publish.exchange, as: UTF8.self), connection.virtualHost.name)
+        }
+        try connection.checkPublish(publish, on: route)
+        if route.exchange.settings.isInternal {
+            throw ProtocolException(
+                .accessRefused,
+                "cannot publish to internal exchange '\(route.exchange.name)' in vhost '\(route.virtualHost.name)'")
+        }
+        // The channel may publish nothing more, and would keep a long list of queues in memory.
+        if route.queues.count <= Router.maxOwnList { lastRoute = route }
+        return route
+    }
+
+    /// Whether the client must wait, because too much is on its way to one of the queues.
+    private func isBackedUp(_ route: Route) -> Bool {
+        guard route.dependsOnHeaders else { return route.queues.contains { $0.isBackedUp(for: connection) } }
+        return connection.relays.values.contains { $0.mustWait() }  // order-free: whether there is any
+    }
+
+    private struct Content {
+        let payload: UnsafeRawBufferPointer
+        let scan: ContentHeaderScan
+    }
+
+    /// The content header and body behind a publish, if they are all there and the body is in one frame.
+    @inline(__always)
+    private func wholeContent(
+        in rest: UnsafeRawBufferPointer, after offset: Int
+    ) -> (Content, UnsafeRawBufferPointer, used: Int)? {
+        let frameMax = connection.frameMax
+        let behind = UnsafeRawBufferPointer(rebasing: rest[offset...])
+        guard let header = try? FrameParser.next(behind, maxFrameSize: frameMax), header.type == .header,
+            header.channel == number, let scan = try? ContentHeaderScan(payload: header.payload)
+        else { return nil }
+        let content = Content(payload: header.payload, scan: scan)
+        if scan.bodySize == 0 {
+            return (content, UnsafeRawBufferPointer(start: nil, count: 0), offset + header.byteCount)
+        }
+        let further = UnsafeRawBufferPointer(rebasing: behind[header.byteCount...])
+        guard let body = try? FrameParser.next(further, maxFrameSize: frameMax), body.type == .body,
+            body.channel == number, UInt64(body.payload.count) == scan.bodySize
+        else { return nil }
+        return (content, body.payload, offset + header.byteCount + body.byteCount)
+    }
+
+    /// Checks the body size and the `user_id` of a content header.
+    @inline(__always)
+    private func check(_ content: Content) throws(ProtocolException) {
+        let scan = content.scan
+        if scan.bodySize > Limits.messageBytes {
+            throw ProtocolException(
+                .preconditionFailed,
+                "message size \(scan.bodySize) is larger than configured max size \(Limits.messageBytes)")
+        }
+        // A relayed message was checked by its client's node.
+        if let user = scan.userID, !connection.isRelay, !user.elementsEqual(connection.user.utf8),
+            !connection.rights.impersonates
+        {
+            throw .wrongUserID(String(decoding: user, as: UTF8.self), connection.user)
+        }
+    }
+
+    // MARK: Assembly
+
+    func receiveHeader(_ payload: UnsafeRawBufferPointer) throws(ProtocolException) {
+        guard assembly != nil else {
+            throw ProtocolException(.unexpectedFrame, "expected method frame, got non method frame instead")
+        }
+        guard assembly?.header == nil else {
+            throw ProtocolException(
+                .unexpectedFrame, "expected content body, got non content body frame instead")
+        }
+        var reader = ByteReader(payload)
+        let classID = reader.uint16(.big) ?? 0
+        guard classID == BasicPublish.id.classID else {
+            throw ProtocolException(
+                .unexpectedFrame, "expected content header for class 60, got one for class \(classID) instead")
+        }
+        let scan: ContentHeaderScan
+        do throws(WireError) {
+            scan = try ContentHeaderScan(payload: payload)
+        } catch {
+            throw ProtocolException(.syntaxError, "content header that cannot be read")
+        }
+        try check(Content(payload: payload, scan: scan))
+        try assembly?.begin(
+            published: payload, scan: scan, replyAddress: replyQueue?.name, in: node,
+            isTransactional: transaction != nil)
+        if let copies = assembly?.copies, !copies.isEmpty, let route = assembly?.route {
+            try connection.checkPublish(copies: copies, on: route)
+        }
+        completeIfWhole()
+    }
+
+    func receiveBody(_ payload: UnsafeRawBufferPointer) throws(ProtocolException) {
+        guard assembly != nil else {
+            throw ProtocolException(.unexpectedFrame, "expected method frame, got non method frame instead")
+        }
+        guard assembly?.header != nil else {
+            throw ProtocolException(
+                .unexpectedFrame,
+                "expected content header for class 60, got non content header frame instead")
+        }
+        guard assembly?.append(payload, in: node) == true else {
+            throw ProtocolException(
+                .unexpectedFrame, "content body is longer than the \(assembly?.bodyBytes ?? 0) octets announced")
+        }
+        completeIfWhole()
+    }
+
+    private func completeIfWhole() {
+        guard let whole = assembly, whole.isWhole else { return }
+        assembly = nil
+        guard let route = whole.route.flatMap(current) else {
+            whole.abandon(in: node)
+            return fail(.noExchange(whole.route?.exchange.name ?? "", connection.virtualHost.name))
+        }
+        let publish = whole.publish(on: route)
+        if node.topology.isTracing { node.firehose.published(publish, on: self) }
+        // `receivePublish` did not know the queues of the copies.
+        if !whole.copies.isEmpty, isBackedUp(publish.route) { connection.pauseReading() }
+        #if PLANTED_FAULTS
+            // The publish has been confirmed already.
+            if node.plantedFault == .confirmBeforeEnqueue, isConfirming {
+                return _ = node.publish(publish, from: .control)
+            }
+        #endif
+        accept(publish, in: node)
+    }
+
+    /// The route as it is now: the topology may have changed while a body came. Nil if the exchange is gone.
+    private func current(_ route: Route) -> Route? {
+        guard route.version != node.topology.version else { return route }
+        guard route.isRelayed else { return node.route(route.key, in: connection.virtualHost) }
+        return route.key.withUnsafeBytes { relayRoute($0)?.route }
+    }
+
+    // MARK: Into the queues
+
+    /// Publishes a message that has come as a whole, or adds it to the open transaction.
+    @inline(__always)
+    private func accept(_ publish: Publish, in node: Node) {
+        if publish.route.isRelayed, transaction == nil, !node.isLocal(publish) { return refuse(publish) }
+        connection.countPublish(bodyBytes: publish.message.bodyBytes, copies: publish.queues.count)
+        guard transaction == nil else {
+            // What another node hands over counts when it is committed.
+            if !connection.isRelay { counters.publish &+= 1 }
+            transaction?.add(publish, in: node)
+            return
+        }
+        counters.publish &+= 1
+        node.publish(publish, from: .client(self))
+    }
+
+    /// Refuses a relayed message: its sender believes that this node leads the queue, but it does not.
+    private func refuse(_ publish: Publish) {
+        if let record = publish.message.record { node.store.release(record) }
+        if registerConfirm(of: publish, .refused) == nil { node.statistics.messages.dropUnroutable &+= 1 }
+    }
+}

@@ -1,0 +1,126 @@
+internal import DequeModule
+internal import WarrenAMQP
+internal import WarrenJournal
+
+/// Copies publishes and deliveries to the exchange `amq.rabbitmq.trace` of a virtual host that traces (RabbitMQ,
+/// "Firehose Tracer"). A copy has the message's body, and says in its headers what happened.
+///
+/// The copies are published in a later task: a delivery is noted in the middle of its queue's work, and a large body may
+/// have to be read back.
+final class Firehose {
+    static let exchange = "amq.rabbitmq.trace"
+
+    private struct Event {
+        /// Held by one reference.
+        let record: RecordPosition
+        let host: VirtualHost
+        let routingKey: String
+        let headers: FieldTable
+    }
+
+    /// Unowned: the node outlives everything it owns.
+    private unowned(unsafe) let node: Node
+    private var events = Deque<Event>()
+
+    init(node: Node) { self.node = node }
+
+    /// A message has been routed. `channel` is nil if it came over the management API.
+    func published(_ publish: Publish, on channel: Channel?) {
+        guard let record = publish.message.record else { return }
+        note(record, as: "publish." + publish.route.exchange.name, in: publish.route.virtualHost, on: channel) {
+            $0["routed_queues"] = .array(publish.queues.map { .string($0.name) })
+        }
+    }
+
+    /// A message goes to a consumer, or answers `basic.get`.
+    func delivered(_ entry: QueueEntry, from queue: Queue, on channel: Channel) {
+        note(entry.record, as: "deliver." + queue.name, in: queue.virtualHost, on: channel) {
+            $0["redelivered"] = .int32(entry.isRedelivered ? 1 : 0)
+        }
+    }
+
+    private func note(
+        _ record: RecordPosition, as routingKey: String, in host: VirtualHost, on channel: Channel?,
+        describe: (inout FieldTable) -> Void
+    ) {
+        // The client's own node traces what goes over a relay.
+        guard host.isTracing, channel?.connection.isRelay != true, host.exchanges[Self.exchange]?.bindingCount ?? 0 > 0
+        else { return }
+        var headers: FieldTable = ["vhost": .string(host.name), "node": .string(node.configuration.name)]
+        if let channel {
+            headers["connection"] = .string(channel.connection.name)
+            headers["channel"] = .int32(Int32(channel.number))
+            headers["user"] = .string(channel.connection.user)
+        }
+        describe(&headers)
+        node.store.memory.retain(record)
+        if events.isEmpty { node.later(.control { [self] _ in publishAll() }) }
+        events.append(Event(record: record, host: host, routingKey: routingKey, headers: headers))
+    }
+
+    /// Returns false if a body is still being read back.
+    private func publishAll() -> Bool {
+        while let event = events.first {
+            if !node.isShuttingDown, node.store.failure == nil {
+                guard node.store.bodies.hasChunks(of: event.record, ready: { _ in }) else { return false }
+                publish(event)
+            }
+            node.store.release(events.removeFirst().record)
+        }
+        return true
+    }
+
+    private func publish(_ event: Event) {
+        let routingKey = event.routingKey.utf8.prefix(Int(UInt8.max))
+        let key = [UInt8(Self.exchange.utf8.count)] + Self.exchange.utf8 + [UInt8(routingKey.count)] + routingKey
+        guard let header = header(of: event), let route = node.route(key, in: event.host) else { return }
+        let queues = header.withUnsafeBytes { route.queues(for: $0) }
+        guard !queues.isEmpty else { return }
+        let bodyBytes = node.store.shape(of: event.record).bodyBytes
+        let record = node.store.allocate(key: key, header: header, bodyBytes: bodyBytes)
+        node.store.copyBody(of: event.record, to: record)
+        let message = PublishedMessage(record: record, bodyBytes: bodyBytes, isPersistent: false)
+        node.publish(Publish(message: message, route: route, queues: queues), from: .notice)
+    }
+
+    /// The content header of the copy. Nil for a message that is a copy itself, and if the header exceeds a frame.
+    private func header(of event: Event) -> [UInt8]? {
+        let shape = node.store.shape(of: event.record)
+        let start = node.store.memory.bytes(of: event.record) + shape.keyOffset
+        guard let key = PublishMethod(key: UnsafeRawBufferPointer(start: start, count: shape.keyBytes)),
+            !key.exchange.elementsEqual(Self.exchange.utf8),
+            let properties = (try? ContentHeader(decoding: node.store.header(of: event.record)))?.properties
+        else { return nil }
+        let copies = (properties.headers?[CopyHeader.open.rawValue]?.routingKeys ?? []) + key.blindCopies
+        var headers = event.headers
+        headers["exchange_name"] = .bytes(Array(key.exchange))
+        headers["routing_keys"] = .array(([Array(key.routingKey)] + copies).map(FieldValue.bytes))
+        headers["properties"] = .table(properties.table)
+        var writer = WireWriter()
+        ContentHeader(bodySize: UInt64(shape.bodyBytes), properties: BasicProperties(headers: headers))
+            .encode(into: &writer)
+        // The properties lie two tables deeper now, which may be more than any reader takes.
+        guard writer.count <= Limits.headerBytes,
+            (try? ContentHeaderScan(payload: writer.bytes)) != nil
+        else { return nil }
+        return Array(writer.bytes)
+    }
+}
+
+extension BasicProperties {
+    /// The properties that are set, by their AMQP names.
+    fileprivate var table: FieldTable {
+        var table = FieldTable()
+        let texts = [
+            ("content_type", contentType), ("content_encoding", contentEncoding), ("correlation_id", correlationID),
+            ("reply_to", replyTo), ("expiration", expiration), ("message_id", messageID), ("type", type),
+            ("user_id", userID), ("app_id", appID), ("cluster_id", clusterID),
+        ]
+        for (name, text) in texts { table[name] = text.map(FieldValue.string) }
+        table["headers"] = headers.map(FieldValue.table)
+        table["delivery_mode"] = deliveryMode.map { .int32(Int32($0)) }
+        table["priority"] = priority.map { .int32(Int32($0)) }
+        table["timestamp"] = timestamp.map { .int64(Int64(clamping: $0)) }
+        return table
+    }
+}

@@ -1,0 +1,74 @@
+internal import WarrenAMQP
+
+/// A content header's payload, split at the properties that the broker changes. All others are copied as they came.
+struct HeaderParts {
+    /// The pairs of the headers table, without the length before them.
+    var pairs: [UInt8]?
+    var replyTo: [UInt8]?
+    var expiration: [UInt8]?
+
+    /// Class, weight and size of the body.
+    private let start: UnsafeRawBufferPointer
+    private let flags: PropertyFlags
+    /// The properties before the headers, between them and `reply_to`, and behind the expiration.
+    private let before: UnsafeRawBufferPointer
+    private let between: UnsafeRawBufferPointer
+    private let after: UnsafeRawBufferPointer
+
+    /// Valid as long as `payload` is.
+    init(_ payload: UnsafeRawBufferPointer) throws(WireError) {
+        var reader = WireReader(payload)
+        func part(from remaining: Int, _ reader: borrowing WireReader) -> UnsafeRawBufferPointer {
+            UnsafeRawBufferPointer(rebasing: payload[payload.count - remaining..<payload.count - reader.remaining])
+        }
+        start = try reader.readBytes(12)
+        flags = PropertyFlags(rawValue: try reader.readUInt16())
+        var remaining = reader.remaining
+        if flags.contains(.contentType) { _ = try reader.readShortBytes() }
+        if flags.contains(.contentEncoding) { _ = try reader.readShortBytes() }
+        before = part(from: remaining, reader)
+        pairs = flags.contains(.headers) ? Array(try reader.readLongBytes()) : nil
+        remaining = reader.remaining
+        if flags.contains(.deliveryMode) { _ = try reader.readUInt8() }
+        if flags.contains(.priority) { _ = try reader.readUInt8() }
+        if flags.contains(.correlationID) { _ = try reader.readShortBytes() }
+        between = part(from: remaining, reader)
+        replyTo = flags.contains(.replyTo) ? Array(try reader.readShortBytes()) : nil
+        expiration = flags.contains(.expiration) ? Array(try reader.readShortBytes()) : nil
+        after = reader.readRest()
+    }
+
+    /// The headers; empty if there are none.
+    func headers() throws(WireError) -> FieldTable {
+        let table = (pairs ?? []).withUnsafeBytes { pairs in
+            var reader = WireReader(pairs)
+            return try? FieldTable(decodingPairs: &reader)
+        }
+        guard let table else { throw .malformed }
+        return table
+    }
+
+    mutating func setHeaders(_ headers: FieldTable) {
+        var writer = WireWriter()
+        writer.write(headers)
+        pairs = Array(writer.bytes.dropFirst(4))
+    }
+
+    /// The payload with the changes.
+    var payload: [UInt8] {
+        var flags = flags.subtracting([.headers, .replyTo, .expiration])
+        if pairs != nil { flags.insert(.headers) }
+        if replyTo != nil { flags.insert(.replyTo) }
+        if expiration != nil { flags.insert(.expiration) }
+        var writer = WireWriter(capacity: 512 + (pairs?.count ?? 0))
+        writer.write(start)
+        writer.write(flags.rawValue)
+        writer.write(before)
+        pairs?.withUnsafeBytes { writer.writeLongBytes($0) }
+        writer.write(between)
+        replyTo?.withUnsafeBytes { writer.writeShortBytes($0) }
+        expiration?.withUnsafeBytes { writer.writeShortBytes($0) }
+        writer.write(after)
+        return Array(writer.bytes)
+    }
+}

@@ -1,0 +1,51 @@
+internal import WarrenJournal
+
+/// Confirms before the disk has answered. If clients have acknowledged a message in all its queues, a crash loses
+/// nothing (RabbitMQ, "Publisher Confirms": "when it is delivered and acknowledged").
+extension Node {
+    /// Notes in a message's record which publish waits for the disk.
+    @inline(__always)
+    func allowEarlyConfirm(_ number: UInt64, of channel: Channel, _ record: RecordPosition) {
+        guard store.journal.keepsBytes else { return }
+        if channel.publisher == 0 { channel.publisher = publishers.add(channel) }
+        MessageRecord.setPublish(number, by: channel.publisher, of: store.memory.bytes(of: record))
+    }
+
+    /// Confirms the publish of a message that was acknowledged in all its queues, if the disk does not have it yet.
+    @inline(__always)
+    func confirmEarly(_ record: UnsafeRawPointer) {
+        let (publisher, number) = MessageRecord.publish(of: record)
+        guard publisher != 0, MessageRecord.location(of: record) >= store.journal.readable else { return }
+        publishers[publisher]?.settleConfirms(number, through: number)
+    }
+}
+
+/// Gives channels numbers by which messages in memory can name them. A number is never 0 and never used again.
+struct Publishers {
+    /// A number has the channel's place in its low 32 bits. The bits above count how often the place was taken.
+    private var places: [(number: UInt64, channel: Channel?)] = []
+    private var free: [Int] = []
+
+    mutating func add(_ channel: Channel) -> UInt64 {
+        let place = free.popLast() ?? places.count
+        if place == places.count { places.append((UInt64(place), nil)) }
+        places[place] = (places[place].number + 1 << 32, channel)
+        return places[place].number
+    }
+
+    mutating func remove(_ number: UInt64) {
+        guard self[number] != nil else { return }
+        places[Self.place(of: number)].channel = nil
+        // A place whose count has run out is not taken again.
+        if number >> 32 < UInt32.max { free.append(Self.place(of: number)) }
+    }
+
+    /// Nil if the channel has been removed.
+    @inline(__always)
+    subscript(number: UInt64) -> Channel? {
+        let place = Self.place(of: number)
+        return place < places.count && places[place].number == number ? places[place].channel : nil
+    }
+
+    private static func place(of number: UInt64) -> Int { Int(UInt32(truncatingIfNeeded: number)) }
+}

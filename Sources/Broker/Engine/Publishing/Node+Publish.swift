@@ -1,0 +1,220 @@
+internal import WarrenJournal
+
+/// Puts messages into queues. Every publish takes this path: a client's, a commit's, a dead letter, and one of the
+/// management API. It cannot fail any more: `Channel.receivePublish` and `Node+ControlPublish.swift` do the checks.
+extension Node {
+    /// Takes a message to its queues, and registers what a client's confirm waits for. The queues take over the
+    /// reference to its record.
+    @inline(__always) @discardableResult
+    func publish(_ publish: Publish, from publisher: Publisher) -> PublishOutcome {
+        count(publish)
+        return place(publish, from: publisher)
+    }
+
+    @inline(__always)
+    func count(_ publish: Publish) {
+        statistics.messages.publish &+= 1
+        publish.route.exchange.counters.publishIn &+= 1
+        publish.route.exchange.counters.publishOut &+= UInt64(publish.queues.count)
+    }
+
+    /// `publish` without the counters.
+    @inline(__always)
+    func place(_ publish: Publish, from publisher: Publisher) -> PublishOutcome {
+        if let record = publish.message.record, !isPlain(publish.route) {
+            deliverReplies(of: publish)
+            if !isLocal(publish) {
+                switch publisher {
+                case .client, .control, .notice: return send(record, of: publish, from: publisher)
+                case .commit, .deadLetter: return post(publish, from: publisher)
+                }
+            }
+        }
+        let outcome = enqueue(publish, from: publisher)
+        if case .client(let channel) = publisher { channel.registerConfirm(of: publish, outcome) }
+        return outcome
+    }
+
+    /// Whether a route leads to local queues only. It knows that, unless the topology has changed since.
+    @inline(__always)
+    private func isPlain(_ route: Route) -> Bool { !route.mayLeaveNode && route.version == topology.version }
+
+    /// Whether all queues of a publish are local.
+    @inline(__always)
+    func isLocal(_ publish: Publish) -> Bool { isPlain(publish.route) || publish.queues.allSatisfy(\.isLocal) }
+
+    // MARK: Other nodes and quorum queues
+
+    /// Sends a message straight to its receivers. It is lost if this node fails first, and then has no confirm.
+    private func send(_ record: RecordPosition, of publish: Publish, from publisher: Publisher) -> PublishOutcome {
+        let receivers = publish.queues.receivers
+        var local = publish
+        local.queues.removeAll { !$0.isLocal }
+        var outcome = PublishOutcome.settled
+        if !local.queues.isEmpty {
+            store.memory.retain(record)
+            outcome = enqueue(local, from: publisher)
+        }
+        let channel = publisher.channel
+        let number = channel?.registerConfirm(of: local, outcome, receivers: receivers.count)
+        for receiver in receivers {
+            switch receiver {
+            case .home(let relayed, let queues):
+                if case .notice = publisher {
+                    relayed.notify(record, publish.message, to: queues)
+                } else {
+                    relayed.publish(
+                        record, publish.message, to: queues, from: channel, number: number, kind: publish.route.kind)
+                }
+            case .quorum(let quorum):
+                quorum.publish(record, publish.message, from: channel, number: number, kind: publish.route.kind)
+            }
+        }
+        store.release(record)
+        return outcome
+    }
+
+    /// Puts a message into the outboxes of its receivers. It reaches them also if this node crashes; see `RollForward`.
+    private func post(_ publish: Publish, from publisher: Publisher) -> PublishOutcome {
+        var targets: [(outbox: TransactionOutbox, ids: [UInt64])] = []
+        // The places of the homes in `targets`. Each quorum queue has an outbox of its own.
+        var places: [UInt32: Int] = [:]
+        var local = publish
+        local.queues.removeAll { !$0.isLocal }
+        for queue in publish.queues {
+            switch queue.contents {
+            case .classic: break
+            case .quorum: targets.append((rollForward.outbox(for: .queue(queue.id), in: self), []))
+            case .relayed(let relayed):
+                let place = places[relayed.home] ?? targets.count
+                if place == targets.count {
+                    targets.append((rollForward.outbox(for: .home(relayed.home), in: self), []))
+                }
+                places[relayed.home] = place
+                targets[place].ids.append(queue.id)
+            }
+        }
+        local.queues += targets.map { $0.outbox.messages.queue }
+        let outcome = enqueue(local, from: publisher)
+        for (outbox, ids) in targets {
+            let message = OutboxMessage(
+                sequence: outbox.messages.lastSequence, lifetime: publish.message.lifetime,
+                isPersistent: publish.message.isPersistent, isDeadLetter: !publisher.mustArrive(on: publish.route),
+                targets: ids)
+            if case .commit(let end, _) = publisher {
+                end.post(message, to: outbox, isDeadLetter: publish.route.kind == .deadLetter)
+            } else if let committing {
+                // A commit has caused the dead letter, and hands it over with its own messages.
+                committing.post(message, to: outbox, isDeadLetter: true)
+            } else {
+                outbox.add(deadLetter: message)
+            }
+        }
+        return outcome
+    }
+
+    // MARK: Local queues
+
+    @inline(__always)
+    private func enqueue(_ publish: Publish, from publisher: Publisher) -> PublishOutcome {
+        let message = publish.message
+        guard let record = message.record, !publish.queues.isEmpty else {
+            unroutable(message, on: publish.route, from: publisher.channel)
+            return .settled
+        }
+        if publish.route.mayRefuse, isRefused(publish, from: publisher) {
+            if publish.route.kind == .keptDeadLetter {
+                store.release(record)
+            } else {
+                enqueueWhereRoom(record, of: publish)
+            }
+            return .refused
+        }
+        return put(record, message, into: publish.queues) ? .mustBeDurable : .settled
+    }
+
+    private func isRefused(_ publish: Publish, from publisher: Publisher) -> Bool {
+        guard !publisher.mustArrive(on: publish.route) else { return false }
+        if publish.route.kind == .keptDeadLetter {
+            return publish.queues.contains { $0.classic?.isFull(forBodyBytes: publish.message.bodyBytes) == true }
+        }
+        // Other publishers may be in the middle of a queue's deliveries.
+        if case .client = publisher {
+            for queue in publish.queues { queue.classic?.makeRoom(forBodyBytes: publish.message.bodyBytes) }
+        }
+        return publish.queues.contains { $0.refuses(publish.message) }
+    }
+
+    /// Some queues refuse the message, and may dead-letter it. The others take it, before any dead letter of it.
+    private func enqueueWhereRoom(_ record: RecordPosition, of publish: Publish) {
+        let taking = publish.queues.filter { !$0.refuses(publish.message) }
+        let dying = publish.queues.filter { $0.limits.deadLettersRefused && $0.refuses(publish.message) }
+        publish.route.exchange.counters.publishOut &-= UInt64(publish.queues.count - taking.count)
+        // As in RabbitMQ, a queue counts the publishes that it refuses too.
+        for queue in publish.queues where queue.refuses(publish.message) { queue.counters.publish &+= 1 }
+        if !taking.isEmpty {
+            store.memory.retain(record)
+            put(record, publish.message, into: taking)
+        }
+        for queue in dying { deadLetterRefused(record, by: queue) }
+        store.release(record)
+    }
+
+    /// Appends a message to local queues, and journals it if necessary. Returns whether its confirm must wait for the disk.
+    @inline(__always) @discardableResult
+    private func put(_ record: RecordPosition, _ message: PublishedMessage, into queues: [Queue]) -> Bool {
+        if queues.count > 1 { store.memory.retain(record, by: UInt32(queues.count - 1)) }
+        let size = UInt32(clamping: message.bodyBytes)
+        let expiry = message.lifetime.map { now.advanced(milliseconds: $0).nanoseconds } ?? QueueEntry.never
+        if message.isPersistent, store.journal.keepsBytes { return putDurably(record, into: queues, size, expiry) }
+        var mustBeDurable = false
+        for queue in queues {
+            queue.enqueue(
+                record, bodyBytes: size, flags: message.isPersistent ? QueueEntry.persistent : 0, expiry: expiry)
+            if message.isPersistent, queue.isDurable { mustBeDurable = true }
+        }
+        if mustBeDurable { store.pass(byteCount: message.bodyBytes) }
+        return mustBeDurable
+    }
+
+    /// Puts a persistent message into its queues, and journals it for those that are durable.
+    private func putDurably(_ record: RecordPosition, into queues: [Queue], _ bodyBytes: UInt32, _ expiry: UInt64)
+        -> Bool
+    {
+        var durable = 0
+        var hasOwnExpiries = false
+        var journaled = QueueEntry.flags(journaledIn: store.openSegment())
+        if MessageRecord.isChunked(store.memory.bytes(of: record)) { journaled |= QueueEntry.chunked }
+        for queue in queues {
+            let isDurable = queue.isDurable
+            if isDurable { durable += 1 }
+            if queue.limits.messageTTL != nil { hasOwnExpiries = true }
+            queue.enqueue(
+                record, bodyBytes: bodyBytes, flags: isDurable ? journaled : QueueEntry.persistent, expiry: expiry)
+        }
+        guard durable > 0 else { return false }
+        store.journal(record, in: queues, durable: durable, expiry: expiry, hasOwnExpiries: hasOwnExpiries)
+        return true
+    }
+
+    /// Returns a message that no queue takes if it is mandatory, and drops it otherwise. Its confirm follows the return
+    /// (RabbitMQ, "Publisher Confirms": "the broker will confirm once the exchange verifies a message won't route to any
+    /// queue"). A direct reply is such a message too, as in RabbitMQ 3: it is delivered, and returned if it is mandatory.
+    private func unroutable(_ message: PublishedMessage, on route: Route, from channel: Channel?) {
+        if message.isMandatory, let channel, let record = message.record {
+            statistics.messages.returnUnroutable &+= 1
+            channel.counters.returnUnroutable &+= 1
+            channel.sendReturn(record)
+        } else if !route.replies.contains(where: { replyQueue(at: $0, in: route.virtualHost) != nil }) {
+            statistics.messages.dropUnroutable &+= 1
+            channel?.counters.dropUnroutable &+= 1
+        }
+        if let record = message.record { store.release(record) }
+    }
+}
+
+extension Queue {
+    fileprivate func refuses(_ message: PublishedMessage) -> Bool {
+        classic?.refuses(bodyBytes: message.bodyBytes) ?? false
+    }
+}

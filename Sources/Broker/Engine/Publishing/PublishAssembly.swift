@@ -1,0 +1,163 @@
+internal import WarrenAMQP
+internal import WarrenJournal
+
+/// A publish whose content comes in several frames. The body goes to its final place as it comes: into its record,
+/// or above `Limits.chunkBytes` into chunks that become a message only when the last one is whole.
+struct PublishAssembly {
+    /// The route; nil for a message from another node to a consumer here.
+    let route: Route?
+    /// The key for the record; see `MessageRecord`.
+    private var key: [UInt8]
+    let isMandatory: Bool
+    private(set) var header: [UInt8]?
+    /// More routing keys, from the header.
+    private(set) var copies: [[UInt8]] = []
+    private(set) var bodyBytes = 0
+    private var isPersistent = false
+    /// Milliseconds to live, if any.
+    private var lifetime: UInt64?
+    /// Bytes of the body that have come.
+    private(set) var received = 0
+    private var record: RecordPosition?
+    private var shape: MessageRecord.Shape?
+    /// The body's id in the journal, if its chunks are written as they come; otherwise 0.
+    private var body: UInt64 = 0
+
+    init(route: Route?, key: [UInt8], isMandatory: Bool) {
+        self.route = route
+        self.key = key
+        self.isMandatory = isMandatory
+    }
+
+    private var isChunked: Bool { bodyBytes > Limits.chunkBytes }
+    var isWhole: Bool { header != nil && received == bodyBytes }
+    /// Whether its chunks go to the journal one by one.
+    var isWrittenAsItComes: Bool { body != 0 }
+
+    /// Takes the content header of a publisher's message, and does what its properties ask for; see `Addressing`.
+    mutating func begin(
+        published payload: UnsafeRawBufferPointer, scan: ContentHeaderScan, replyAddress: String?, in node: Node,
+        isTransactional: Bool = false
+    ) throws(ProtocolException) {
+        let lifetime = try Expiration.milliseconds(scan.expiration)
+        // The publisher's own node has done that for a relayed message.
+        guard scan.hasAddresses, route?.isRelayed == false else {
+            try Self.checkHeader(bytes: payload.count)
+            return begin(header: payload, scan: scan, lifetime: lifetime, in: node, isTransactional: isTransactional)
+        }
+        let addressing = try Addressing(payload, replyAddress: replyAddress)
+        try Self.checkHeader(bytes: addressing.header.count)
+        copies = addressing.copies
+        key += addressing.blindCopies.shortStrings
+        addressing.header.withUnsafeBytes {
+            begin(header: $0, scan: scan, lifetime: lifetime, in: node, isTransactional: isTransactional)
+        }
+    }
+
+    /// Consumers and other nodes refuse a header that exceeds a frame. The management API has no frames, and the address
+    /// for replies makes a header longer.
+    private static func checkHeader(bytes: Int) throws(ProtocolException) {
+        guard bytes > Limits.headerBytes else { return }
+        throw ProtocolException(
+            .preconditionFailed,
+            "invalid message: its properties have \(bytes) bytes; \(Limits.headerBytes) fit into a frame")
+    }
+
+    /// Takes a content header as it is.
+    mutating func begin(
+        header payload: UnsafeRawBufferPointer, scan: ContentHeaderScan, lifetime: UInt64?, in node: Node,
+        isTransactional: Bool = false
+    ) {
+        self.lifetime = lifetime
+        header = Array(payload)
+        // Checked against `Limits.messageBytes` before.
+        bodyBytes = Int(clamping: scan.bodySize)
+        isPersistent = scan.deliveryMode == 2
+        let fresh = node.store.memory.allocate(
+            MessageRecord.byteCount(key: key.count, header: payload.count, body: bodyBytes, isChunked: isChunked))
+        write(fresh, in: node)
+        record = fresh
+        let bytes = node.store.memory.bytes(of: fresh)
+        let shape = MessageRecord.shape(of: bytes)
+        self.shape = shape
+        guard isChunked else { return }
+        // Each chunk is written to the disk while the next one comes.
+        if isPersistent, node.store.journal.keepsBytes, let route,
+            // A transaction also journals messages for queues on other nodes.
+            route.queues(for: payload).contains(where: { $0.isDurable && ($0.isLocal || isTransactional) })
+        {
+            body = node.store.bodies.register(fresh)
+        }
+        // A body without an id gets one when it is journaled.
+        MessageRecord.setBodyID(body, of: bytes, shape)
+        for index in 0..<shape.chunkCount { MessageRecord.setChunk(index, to: MessageRecord.Chunk(), of: bytes, shape) }
+    }
+
+    private func write(_ record: RecordPosition, in node: Node) {
+        key.withUnsafeBytes { key in
+            (header ?? []).withUnsafeBytes { header in
+                _ = MessageRecord.begin(
+                    node.store.memory.bytes(of: record), key: key, header: header, bodyBytes: bodyBytes,
+                    isChunked: isChunked)
+            }
+        }
+    }
+
+    /// Takes the next part of the body; false when there is more than was announced.
+    mutating func append(_ payload: UnsafeRawBufferPointer, in node: Node) -> Bool {
+        guard let record, let shape, received + payload.count <= bodyBytes else { return false }
+        guard let start = payload.baseAddress else { return true }
+        guard isChunked else {
+            (node.store.memory.bytes(of: record) + shape.bodyOffset + received).copyMemory(
+                from: start, byteCount: payload.count)
+            received += payload.count
+            return true
+        }
+        var taken = 0
+        while taken < payload.count {
+            let index = received / Limits.chunkBytes
+            let offset = received % Limits.chunkBytes
+            let size = MessageRecord.chunkBytes(index, of: bodyBytes)
+            var chunk = MessageRecord.chunk(index, of: node.store.memory.bytes(of: record), shape)
+            let memory = chunk.memory ?? node.store.memory.allocate(size)
+            chunk.memory = memory
+            let count = min(payload.count - taken, size - offset)
+            (node.store.memory.bytes(of: memory) + offset).copyMemory(from: start + taken, byteCount: count)
+            taken += count
+            received += count
+            if offset + count == size, body != 0 {
+                chunk.location = node.store.bodies.journalChunk(memory, index, byteCount: size, of: body)
+            }
+            MessageRecord.setChunk(index, to: chunk, of: node.store.memory.bytes(of: record), shape)
+        }
+        return true
+    }
+
+    /// Memory of the record and of the chunks that have begun. The record has room for the whole body before it comes.
+    var heldBytes: Int {
+        guard let header else { return 0 }
+        let recordBytes = MessageRecord.byteCount(
+            key: key.count, header: header.count, body: bodyBytes, isChunked: isChunked)
+        guard isChunked else { return recordBytes }
+        return recordBytes + min(bodyBytes, MessageRecord.chunkCount(received) * Limits.chunkBytes)
+    }
+
+    /// The message, once it is whole.
+    var message: PublishedMessage {
+        PublishedMessage(
+            record: record, bodyBytes: bodyBytes, isPersistent: isPersistent, lifetime: lifetime,
+            isMandatory: isMandatory)
+    }
+
+    /// The whole message with its queues.
+    func publish(on route: Route) -> Publish {
+        let header = header ?? []
+        let route = route.including(copies, header: header)
+        return Publish(message: message, route: route, queues: header.withUnsafeBytes { route.queues(for: $0) })
+    }
+
+    /// Frees an incomplete message.
+    func abandon(in node: Node) {
+        if let record { node.store.release(record) }
+    }
+}

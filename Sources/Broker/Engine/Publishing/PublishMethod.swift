@@ -1,0 +1,55 @@
+internal import WarrenAMQP
+
+/// The arguments of `basic.publish`, read in place.
+struct PublishMethod {
+    /// Exchange and routing key as they came: two short strings with their length octets. In a stored key the keys of
+    /// `BCC` follow.
+    let key: UnsafeRawBufferPointer
+    let exchange: UnsafeRawBufferPointer
+    let routingKey: UnsafeRawBufferPointer
+    let isMandatory: Bool
+    let isImmediate: Bool
+
+    /// Bytes of class id, method id and the reserved ticket before the key.
+    private static let prefixBytes = 6
+
+    @inline(__always)
+    init(_ payload: UnsafeRawBufferPointer) throws(ProtocolException) {
+        do throws(WireError) {
+            var reader = WireReader(payload)
+            _ = try reader.readBytes(Self.prefixBytes)
+            exchange = try reader.readShortBytes()
+            routingKey = try reader.readShortBytes()
+            let bits = try reader.readUInt8()
+            isMandatory = bits & 1 != 0
+            isImmediate = bits & 2 != 0
+            guard reader.remaining == 0 else { throw WireError.malformed }
+            key = UnsafeRawBufferPointer(
+                start: payload.baseAddress.map { $0 + Self.prefixBytes },
+                count: exchange.count + routingKey.count + 2)
+        } catch {
+            throw ProtocolException(.frameError, "basic.publish with arguments that cannot be read")
+        }
+    }
+
+    /// Reads a stored key.
+    init?(key: UnsafeRawBufferPointer) {
+        var reader = WireReader(key)
+        guard let exchange = try? reader.readShortBytes(), let routingKey = try? reader.readShortBytes() else {
+            return nil
+        }
+        self.key = key
+        self.exchange = exchange
+        self.routingKey = routingKey
+        isMandatory = false
+        isImmediate = false
+    }
+
+    /// The keys of `BCC` in a stored key.
+    var blindCopies: [[UInt8]] {
+        var reader = WireReader(key.dropFirst(exchange.count + routingKey.count + 2))
+        var copies: [[UInt8]] = []
+        while let copy = try? reader.readShortBytes() { copies.append(Array(copy)) }
+        return copies
+    }
+}

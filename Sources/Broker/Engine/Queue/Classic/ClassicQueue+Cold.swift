@@ -1,0 +1,243 @@
+internal import WarrenJournal
+
+/// How far a classic queue has read cold messages back.
+struct ReadAhead {
+    /// Messages up to this sequence have been checked for reading back.
+    var checkedUpTo: UInt64 = 0
+    /// Most messages to read back in the next run.
+    var runLength = Limits.fetchedFirst
+    /// Messages to take from `sorted` before the next check.
+    var untilCheck = 0
+    var isUnderWay = false
+}
+
+/// How far a classic queue has moved the messages of one level out of memory.
+struct EvictionProgress {
+    /// Messages up to this sequence are in the journal, if they can be.
+    var spilledUpTo: UInt64 = 0
+    /// Messages up to this sequence have been checked for eviction.
+    var evictedUpTo: UInt64 = 0
+    /// `lastSequence` when everything that can be evicted was; nothing to do until it changes.
+    var doneAt: UInt64?
+    /// Bytes of messages that came back to the queue, or came late to a mirror, when later ones had already been checked.
+    /// If they are many, `spilledUpTo` and `evictedUpTo` go back to the head.
+    var lateBytes = 0
+    /// Messages in `ready` up to this sequence need not be checked again then: the late ones are all in `sorted`.
+    var readyEvictedUpTo: UInt64 = 0
+}
+
+/// A backlog that does not fit into memory: the middle of the queue is only in the journal.
+///
+/// Messages near the head stay in memory. Those behind are evicted once they are on disk: they leave memory, the oldest
+/// first. They are read back in runs ahead of the consumers, each run twice as long as the one before while consumers
+/// keep taking. While a queue reads back its head, the other queues go on.
+extension ClassicQueue {
+    // MARK: Reading back
+
+    /// Whether the first message is in memory. Starts reading it back if not, and reads the next ones ahead.
+    @inline(never)
+    func prepareHead() -> Bool {
+        guard let head = firstEntry else { return true }
+        guard node.store.failure == nil else { return false }
+        if head.isCold {
+            if !reading.isUnderWay { fetch(from: head.sequence) }
+            // The storage may have answered at once.
+            return firstEntry?.isCold == false
+        }
+        // Less than half of the next run is left in memory: read ahead.
+        reading.untilCheck -= 1
+        let isDue =
+            sorted.isEmpty
+            ? reading.checkedUpTo < head.sequence + UInt64(reading.runLength / 2) : reading.untilCheck < 0
+        if isDue, !reading.isUnderWay { fetch(from: max(head.sequence, reading.checkedUpTo + 1)) }
+        return true
+    }
+
+    private func fetch(from sequence: UInt64) {
+        var entries: [QueueEntry] = []
+        var bytes = 0
+        func add(_ entry: QueueEntry) -> Bool {
+            guard entries.count < reading.runLength, bytes < Limits.fetchedBytes else { return false }
+            if entry.isCold {
+                entries.append(entry)
+                bytes += Int(entry.bodyBytes)
+            }
+            return true
+        }
+        let wasWhole = sorted.visit(limit: reading.runLength, add)
+        if wasWhole {
+            var place = ready.firstPlace(from: sequence) { $0.sequence }
+            let end = min(ready.count, place + 2 * reading.runLength)
+            while place < end, add(ready[place]) { place += 1 }
+            if place > 0 { reading.checkedUpTo = max(reading.checkedUpTo, ready[place - 1].sequence) }
+        }
+        // Large messages make a run short.
+        reading.untilCheck = (bytes < Limits.fetchedBytes ? reading.runLength : entries.count) / 2
+        guard !entries.isEmpty else { return }
+        reading.runLength = min(reading.runLength * 2, Limits.fetchedMost)
+        reading.isUnderWay = true
+        fetch(entries) { [self] fetch in
+            reading.isUnderWay = false
+            for (index, entry) in entries.enumerated() { warm(entry, from: fetch, index) }
+            fetched()
+        }
+    }
+
+    /// Reads the records of cold messages from the journal. `completed` is called also if the queue is deleted meanwhile.
+    func fetch(_ entries: [QueueEntry], completed: @escaping (JournalFetch) -> Void) {
+        let pieces = entries.map {
+            JournalFetch.Piece(at: $0.location, expectedBytes: Int($0.bodyBytes) + Limits.fetchedOverhead)
+        }
+        let queue: Queue = queue
+        node.store.fetch(pieces) { fetch, _ in withExtendedLifetime(queue) { completed(fetch) } }
+    }
+
+    /// Replaces a cold entry by the message that was read back, if it is still in the queue and still cold.
+    func warm(_ asked: QueueEntry, from fetch: JournalFetch, _ index: Int) {
+        guard !queue.isDeleted,
+            update(
+                asked.sequence,
+                { [self] entry in
+                    guard entry.isCold, entry.location == asked.location else { return nil }
+                    return warmed(entry, from: fetch, index)
+                })
+        else { return }
+        coldReady -= 1
+    }
+
+    func warmed(_ entry: QueueEntry, from fetch: JournalFetch, _ index: Int) -> QueueEntry? {
+        do throws(StorageError) {
+            guard let warmed = try found(entry, in: fetch, index) else {
+                node.store.fail(misplaced: entry.location)
+                return nil
+            }
+            return warmed
+        } catch {
+            node.store.fail(error)
+            return nil
+        }
+    }
+
+    /// The entry of a message that was read back; nil if the journal has another record there.
+    func found(
+        _ entry: QueueEntry, in fetch: JournalFetch, _ index: Int
+    ) throws(StorageError) -> QueueEntry? {
+        let name = MessageName(queue: queue.id, sequence: entry.sequence)
+        let record = try fetch.withRecord(index) { found -> RecordPosition? in
+            // The record must name this message.
+            guard let publish = PublishRecord(found), publish.names(name), !publish.shape.isChunked else {
+                return nil
+            }
+            return node.store.allocate(readBack: publish, at: entry.location)
+        }
+        return record.map(entry.warmed)
+    }
+
+    /// Resumes dead-lettering and deliveries after a read.
+    private func fetched() {
+        if coldReady == 0 { reading.runLength = Limits.fetchedFirst }
+        if queue.deadLetters != nil || !rejected.isEmpty, !queue.isDeleted { resumeDeadLettering() }
+        resumeDeliveries()
+    }
+
+    /// Resumes deliveries, and the requests that waited for the first message.
+    func resumeDeliveries() {
+        if !isScheduled { schedule() }
+        queue.retryPostponed()
+    }
+
+    // MARK: Eviction
+
+    /// Frees the memory of messages that are on disk, except for `keptBytes` at the head. Looks at `budget` messages at
+    /// most. Returns whether there may be more.
+    func evict(keeping keptBytes: Int, budget: inout Int) -> Bool {
+        guard !queue.isDeleted, readyCount > 0 else { return false }
+        // Each level has a head, which may be the queue's head soon.
+        return levels.contains { evict($0, keeping: keptBytes / levels.count, &budget) }
+    }
+
+    private func evict(_ level: Int, keeping keptBytes: Int, _ budget: inout Int) -> Bool {
+        let hasLate = eviction[level].lateBytes > keptBytes
+        guard hasLate || eviction[level].doneAt != lastSequence else { return false }
+        var count = 0
+        var bytes = 0
+        var kept = sequence(ofArrival: 0, in: level)
+        func keeps(_ entry: QueueEntry) -> Bool {
+            guard count < Limits.keptWarm / levels.count, bytes < keptBytes, self.level(of: entry) == level else {
+                return false
+            }
+            count += 1
+            bytes += Int(entry.bodyBytes) + MessageRecord.memoryBytes + Limits.fetchedOverhead
+            kept = entry.sequence
+            return true
+        }
+        if sorted.visit(after: kept, keeps) {
+            var place = 0
+            while place < ready.count, keeps(ready[place]) { place += 1 }
+        }
+        spill(level, behind: kept, &budget)
+        // Everything that can be evicted is. There is nothing to do until a message arrives.
+        if evict(level, behind: kept, &budget) { eviction[level].doneAt = lastSequence }
+        guard budget > 0 else { return true }
+        if hasLate {
+            // Start again at the head. Going back as soon as they arrive would keep eviction from the newest messages.
+            let progress = eviction[level]
+            eviction[level] = EvictionProgress(readyEvictedUpTo: max(progress.readyEvictedUpTo, progress.evictedUpTo))
+        }
+        return false
+    }
+
+    /// A message has been put into `sorted`. It must be checked for eviction even if later ones already were.
+    func noteLate(_ entry: QueueEntry) {
+        guard !entry.isCold else { return }
+        let level = level(of: entry)
+        guard entry.sequence <= max(eviction[level].spilledUpTo, eviction[level].readyEvictedUpTo) else {
+            return eviction[level].doneAt = nil
+        }
+        eviction[level].lateBytes += Int(entry.bodyBytes) + MessageRecord.memoryBytes + Limits.fetchedOverhead
+    }
+
+    /// Writes messages to the journal that are not there yet, so that they can be evicted later.
+    private func spill(_ level: Int, behind kept: UInt64, _ budget: inout Int) {
+        _ = replace(in: level, after: max(kept, eviction[level].spilledUpTo)) { entry in
+            // Let the disk catch up first.
+            guard budget > 0, !node.store.isBusy,
+                let spilled = entry.isJournaled ? entry : node.store.spill(entry, of: queue)
+            else { return nil }
+            budget -= 1
+            eviction[level].spilledUpTo = entry.sequence
+            return spilled
+        }
+    }
+
+    /// Returns whether no message is left to be evicted.
+    private func evict(_ level: Int, behind kept: UInt64, _ budget: inout Int) -> Bool {
+        replace(in: level, after: max(kept, eviction[level].evictedUpTo)) { entry in
+            guard budget > 0, entry.sequence <= eviction[level].spilledUpTo,
+                let evicted = entry.isCold ? entry : node.store.eviction.evicted(entry)
+            else { return nil }
+            budget -= 1
+            if evicted.isCold, !entry.isCold { coldReady += 1 }
+            eviction[level].evictedUpTo = entry.sequence
+            return evicted
+        }
+    }
+
+    /// Replaces the ready messages of a level behind a sequence, in their order, by what `change` returns, until that is nil. Returns
+    /// whether it never was.
+    private func replace(in level: Int, after sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
+        var isInLevel = true
+        let isWhole = sorted.replace(after: sequence) { entry in
+            isInLevel = self.level(of: entry) == level
+            return isInLevel ? change(entry) : nil
+        }
+        guard isWhole else { return !isInLevel }
+        var place = ready.firstPlace(from: max(sequence, eviction[level].readyEvictedUpTo) + 1) { $0.sequence }
+        while place < ready.count {
+            guard let changed = change(ready[place]) else { return false }
+            ready[place] = changed
+            place += 1
+        }
+        return true
+    }
+}

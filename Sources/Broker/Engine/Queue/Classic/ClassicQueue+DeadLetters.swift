@@ -1,0 +1,149 @@
+internal import WarrenJournal
+
+/// What the dead-lettering of a classic queue waits for.
+struct DeadLetterWait {
+    /// When to try again.
+    var retry: Instant?
+    /// The sequences of the expired messages among `ClassicQueue.rejected`.
+    var expired: Set<UInt64> = []
+    /// Whether rejected messages are being read back.
+    var isFetching = false
+    /// Whether `resumeDeadLettering` will be called once a chunk has been read.
+    var isReadingChunks = false
+    /// Whether a request has waited in vain; see `catchUp`. Later ones do not wait, until the queue has caught up.
+    var isBehind = false
+    /// What a deletion of the queue waits for: the dead letters up to an arrival, but only until a deadline.
+    var deletion: (arrival: UInt64, deadline: Instant)?
+}
+
+/// Dead-lettering from this queue. It can have to wait: the message must be in memory, and the node must have time and
+/// room for it.
+extension ClassicQueue {
+    /// Whether everything that a dead letter needs is in memory. Starts reading back missing chunks.
+    func isWhole(_ entry: QueueEntry) -> Bool {
+        guard !entry.isCold else { return false }
+        guard entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes else { return true }
+        // The chunks too: a target queue may refuse the dead letter, which is then dead-lettered again from memory.
+        // One waiter is enough: it resumes everything that waits here.
+        let wasReading = deadLettering.isReadingChunks
+        deadLettering.isReadingChunks = true
+        let queue: Queue = queue
+        let goOn: (Node) -> Void = { [self] _ in
+            deadLettering.isReadingChunks = false
+            withExtendedLifetime(queue) { resumeDeadLettering() }
+        }
+        let isThere = node.store.bodies.hasChunks(of: entry.record, ready: wasReading ? nil : goOn)
+        if isThere { deadLettering.isReadingChunks = wasReading }
+        return isThere
+    }
+
+    /// Whether the first message can be dropped or dead-lettered now. If not, the queue retries later.
+    func canDropHead() -> Bool {
+        guard queue.deadLetters != nil || !node.areLimitsFinal, let head = firstEntry else { return true }
+        guard node.store.failure == nil else { return false }
+        guard node.mayDeadLetter, isCommitted(head) else {
+            retryDeadLetteringLater()
+            return false
+        }
+        if coldReady > 0, !prepareHead() { return false }
+        return isWhole(firstEntry ?? head)
+    }
+
+    /// Sets a timer for dead-lettering, and for the requests that wait for it.
+    func retryDeadLetteringLater() {
+        guard deadLettering.retry == nil else { return }
+        let deadline = node.nextDeadLetterTry
+        deadLettering.retry = deadline
+        node.watch(queue, until: deadline)
+    }
+
+    /// Retries dead-lettering if it is time.
+    func retryDeadLetteringIfDue() {
+        guard let deadline = deadLettering.retry, deadline <= node.now else { return }
+        deadLettering.retry = nil
+        deadLetterRejected()
+        noteLength()
+        queue.retryPostponed()
+    }
+
+    /// Whether the queue must not be deleted yet: messages wait to be dead-lettered, and would end with
+    /// it. The request is then carried out again. It does not wait for messages that expire or become surplus later: a
+    /// busy queue always has some. Nor does it wait for ever, because clients may go on rejecting, the target may be
+    /// stuck, and messages may go in circles.
+    func mustWait(toCarryOut request: Request, from origin: Origin) -> Bool {
+        let wait =
+            deadLettering.deletion
+            ?? (arrival: lastDead, deadline: node.now.advanced(milliseconds: Limits.deletionMilliseconds))
+        guard isDeadLettering(through: wait.arrival), node.now < wait.deadline, node.store.failure == nil else {
+            deadLettering.deletion = nil
+            return false
+        }
+        deadLettering.deletion = wait
+        queue.postpone(request, from: origin)
+        retryDeadLetteringLater()
+        return true
+    }
+
+    /// Retries dead-lettering after messages were read back.
+    func resumeDeadLettering() {
+        guard !queue.isDeleted else { return dropRejected() }
+        deadLetterRejected()
+        expiryIsDue()
+        noteLength()
+    }
+
+    // MARK: Rejected messages
+
+    /// Keeps a rejected message that cannot be dead-lettered yet.
+    func deadLetterLater(_ entry: QueueEntry) {
+        rejected.insert(entry)
+        retryDeadLetteringLater()
+    }
+
+    /// Dead-letters the waiting rejected messages, as far as possible.
+    func deadLetterRejected() {
+        while let entry = rejected.first {
+            guard node.store.failure == nil else { return }
+            guard node.mayDeadLetter, isCommitted(entry) else { return retryDeadLetteringLater() }
+            guard !entry.isCold else { return fetchRejected() }
+            guard isWhole(entry) else { return }
+            _ = rejected.popFirst()
+            node.deadLetter(
+                entry, of: queue, deadLettering.expired.remove(entry.sequence) == nil ? .rejected : .expired)
+        }
+    }
+
+    /// Reads back the next cold rejected messages, one run at a time.
+    private func fetchRejected() {
+        guard !deadLettering.isFetching else { return }
+        var asked: [QueueEntry] = []
+        var bytes = 0
+        _ = rejected.visit(limit: node.slice(Limits.deadLettersPerTick)) { entry in
+            guard bytes < Limits.fetchedBytes else { return false }
+            if entry.isCold {
+                asked.append(entry)
+                bytes += Int(entry.bodyBytes)
+            }
+            return true
+        }
+        deadLettering.isFetching = true
+        fetch(asked) { [self] fetch in
+            deadLettering.isFetching = false
+            guard !queue.isDeleted else { return dropRejected() }
+            for (index, known) in asked.enumerated() {
+                _ = rejected.update(known.sequence) { [self] entry in
+                    // The journal may have moved the message meanwhile.
+                    guard entry.isCold, entry.location == known.location else { return nil }
+                    return warmed(entry, from: fetch, index)
+                }
+            }
+            deadLetterRejected()
+        }
+    }
+
+    /// Drops the waiting rejected messages: the queue is deleted, or another node leads it now.
+    func dropRejected() {
+        deadLettering.expired = []
+        while let entry = rejected.popFirst() { node.drop(entry, of: queue) }
+    }
+}

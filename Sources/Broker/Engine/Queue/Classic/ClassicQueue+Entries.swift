@@ -1,0 +1,101 @@
+internal import WarrenJournal
+
+/// Restoring messages from the journal, and finding them by sequence.
+extension ClassicQueue {
+    /// Restores one message from the journal. Call it in the order of the arrivals.
+    func restore(_ entry: QueueEntry) {
+        if maxPriority == 0 { ready.append(entry) } else { sorted.insert(entry) }
+        addBytes(of: entry)
+        if entry.isCold { coldReady += 1 }
+        hasSeen(entry.sequence)
+        // The body is only on disk: there is nothing to evict.
+        eviction[level(of: entry)] = EvictionProgress(spilledUpTo: entry.sequence, evictedUpTo: entry.sequence)
+        if entry.expiry != QueueEntry.never { noteExpiring() }
+    }
+
+    /// Finishes the restore with the highest arrival in the journal, and the highest that may have been delivered.
+    func restored(lastArrival: UInt64, deliveredUpTo: UInt64) {
+        lastSequence = lastArrival
+        markedUpTo = min(deliveredUpTo, lastArrival)
+        noteLength()
+    }
+
+    /// The waiting message with this sequence; nil if it has left the queue.
+    func entry(_ sequence: UInt64) -> QueueEntry? {
+        let place = ready.firstPlace(from: sequence) { $0.sequence }
+        if place < ready.count, ready[place].sequence == sequence { return ready[place] }
+        return sorted.entry(sequence) ?? rejected.entry(sequence)
+    }
+
+    /// Changes the waiting message with this sequence. Returns whether it was there and `change` returned something.
+    func update(_ sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
+        let place = ready.firstPlace(from: sequence) { $0.sequence }
+        if place < ready.count, ready[place].sequence == sequence {
+            guard let changed = change(ready[place]) else { return false }
+            ready[place] = changed
+            return true
+        }
+        return sorted.update(sequence, change) || rejected.update(sequence, change)
+    }
+
+    /// Sequences of all unsettled messages; complete only while clients hold none.
+    var heldRanges: [ClosedRange<UInt64>] {
+        var ranges = sorted.sequenceRuns
+        for place in 0..<ready.count {
+            let sequence = ready[place].sequence
+            if let last = ranges.last, last.upperBound + 1 == sequence {
+                ranges[ranges.count - 1] = last.lowerBound...sequence
+            } else {
+                ranges.append(sequence...sequence)
+            }
+        }
+        return ranges
+    }
+
+    /// Number of unsettled messages.
+    var heldCount: Int { readyCount + rejected.count + queue.unackedCount + queue.pendingGets }
+
+    /// The ready messages in a range of sequences.
+    func entries(in range: ClosedRange<UInt64>) -> [QueueEntry] {
+        // Sequences begin with 1.
+        readyEntries(after: max(range.lowerBound, 1) - 1, through: range.upperBound, limit: .max)
+    }
+
+    /// The next ready messages behind a sequence, up to another one.
+    func readyEntries(after sequence: UInt64, through last: UInt64, limit: Int) -> [QueueEntry] {
+        var found: [QueueEntry] = []
+        sorted.visit(after: sequence) { entry in
+            guard entry.sequence <= last, found.count < limit else { return false }
+            found.append(entry)
+            return true
+        }
+        // All requeued messages come before those that were never delivered.
+        var place = ready.firstPlace(from: sequence + 1) { $0.sequence }
+        while found.count < limit, place < ready.count, ready[place].sequence <= last {
+            if ready[place].sequence > sequence { found.append(ready[place]) }
+            place += 1
+        }
+        return found
+    }
+
+    /// Number of ready messages up to an arrival.
+    func readyCount(through arrival: UInt64) -> Int {
+        var count = ready.firstPlace(from: arrival + 1) { $0.sequence }
+        if !ready.isEmpty, ready.first.sequence > arrival { count = 0 }
+        let last = highestSequence(ofArrival: arrival)
+        _ = sorted.visit(limit: .max) { entry in
+            if entry.arrival <= arrival { count += 1 }
+            return entry.sequence < last
+        }
+        return count
+    }
+
+    /// The sequences of all ready messages, as ranges without any other message.
+    var readyRanges: [ClosedRange<UInt64>] {
+        guard maxPriority == 0 else { return readyRangesByLevel }
+        var ranges = sorted.sequenceRuns
+        // The messages in `sorted` have lower sequences than those in `ready`.
+        if !ready.isEmpty { ranges.append(ready.first.sequence...lastSequence) }
+        return ranges
+    }
+}

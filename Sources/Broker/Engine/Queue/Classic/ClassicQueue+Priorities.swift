@@ -1,0 +1,43 @@
+internal import WarrenAMQP
+internal import WarrenJournal
+
+/// Priorities of messages (RabbitMQ, "Classic Queues Support Priorities").
+///
+/// A message's priority is a part of its sequence; see `QueueEntry.sequence`. A queue with priorities keeps all its
+/// messages in `sorted`. So the journal and the mirrors keep the order without knowing of priorities.
+extension ClassicQueue {
+    /// The levels of the queue: one for each priority, the highest first.
+    var levels: Range<Int> { 0..<Int(maxPriority) + 1 }
+
+    @inline(__always)
+    func level(of entry: QueueEntry) -> Int { min(Int(entry.sequence >> QueueEntry.levelShift), Int(maxPriority)) }
+
+    /// The sequence of an arrival in a level.
+    func sequence(ofArrival arrival: UInt64, in level: Int) -> UInt64 {
+        UInt64(level) << QueueEntry.levelShift | arrival
+    }
+
+    /// The highest sequence that a message can have which has arrived by then.
+    func highestSequence(ofArrival arrival: UInt64) -> UInt64 { sequence(ofArrival: arrival, in: Int(maxPriority)) }
+
+    /// The sequence for a new message. No priority counts as 0, and one above the queue's highest as that one.
+    @inline(never)
+    func nextSequence(byPriorityOf record: RecordPosition) -> UInt64 {
+        let priority = (try? ContentHeaderScan(payload: node.store.header(of: record)))?.priority ?? 0
+        return sequence(ofArrival: lastArrival + 1, in: Int(maxPriority - min(priority, maxPriority)))
+    }
+
+    /// As `readyRanges`. The sequences of a level have gaps, but behind `takenUpTo` one range covers them all.
+    var readyRangesByLevel: [ClosedRange<UInt64>] {
+        var ranges: [ClosedRange<UInt64>] = []
+        for level in levels {
+            sorted.visit(after: sequence(ofArrival: 0, in: level)) { entry in
+                guard self.level(of: entry) == level else { return false }
+                let isNew = entry.sequence > takenUpTo[level]
+                ranges.append(entry.sequence...(isNew ? sequence(ofArrival: lastArrival, in: level) : entry.sequence))
+                return !isNew
+            }
+        }
+        return ranges
+    }
+}

@@ -1,0 +1,98 @@
+internal import WarrenAMQP
+internal import WarrenJournal
+
+/// Requests about a classic queue on this node.
+extension ClassicQueue {
+    /// Does before a request what the tick would do after it: gives waiting consumers one turn, and drops expired and
+    /// surplus messages. So a channel's next command sees what the channel has published, as in RabbitMQ.
+    ///
+    /// Returns false if the request has been postponed, because dropping takes longer. It does not wait for messages that
+    /// come later, nor for more than `Limits.catchUpMilliseconds`: the target of dead letters may be stuck.
+    func catchUp(before pending: PendingRequest, budget: inout Int) -> Bool {
+        deliverWaiting(budget: &budget)
+        let before = readyCount
+        if hasExpiring { _ = dropExpired() }
+        budget -= max(0, before - readyCount)
+        if isNotedOverLength { _ = dropHead(budget: &budget) }
+        if !mustDropHead(through: .max) { deadLettering.isBehind = false }
+        switch pending.request {
+        // A deletion waits for dead letters by its own rule; see `mustWait`.
+        case .deleteQueue, .cancel: return true
+        default: break
+        }
+        let wait = pending.wait ?? (lastArrival, node.now.advanced(milliseconds: Limits.catchUpMilliseconds))
+        guard mustDropHead(through: wait.arrival), !deadLettering.isBehind, node.store.failure == nil else {
+            return true
+        }
+        guard node.now < wait.deadline else {
+            deadLettering.isBehind = true
+            return true
+        }
+        var postponed = pending
+        postponed.wait = wait
+        if queue.deadLetters == nil, node.areLimitsFinal {
+            // Dropping has used up this tick's budget, and goes on in the next.
+            node.submit(postponed)
+        } else {
+            queue.postpone(postponed)
+            retryDeadLetteringLater()
+        }
+        return false
+    }
+
+    /// See `Queue.carryOut`.
+    func carryOut(_ request: Request, from origin: Origin) throws(ProtocolException) -> Answer? {
+        switch request {
+        case .declareQueue:
+            touch()
+            return .declared(queue: queue.name, messages: readyCount, consumers: queue.consumers.count)
+        case .deleteQueue(_, let ifUnused, let ifEmpty):
+            if ifUnused, !queue.consumers.isEmpty {
+                deadLettering.deletion = nil
+                throw refusedDeletion("in use")
+            }
+            if mustWait(toCarryOut: request, from: origin) { return nil }
+            if ifEmpty, readyCount > 0 { throw refusedDeletion("not empty") }
+            return node.proposeDeletion(of: queue, from: origin)
+        case .purgeQueue:
+            let count = readyCount
+            discardReady()
+            return .removed(messages: count)
+        case .consume(_, let consume, let prefetch): return try subscribe(consume, prefetch: prefetch, from: origin)
+        case .get: return try get(request, from: origin)
+        case .declareExchange, .deleteExchange, .bind, .unbind, .cancel, .reap: return .done
+        }
+    }
+
+    private func refusedDeletion(_ reason: String) -> ProtocolException {
+        ProtocolException(.preconditionFailed, "queue '\(queue.name)' in vhost '\(queue.virtualHost.name)' \(reason)")
+    }
+
+    private func subscribe(
+        _ consume: BasicConsume, prefetch: Int, from origin: Origin
+    ) throws(ProtocolException) -> Answer {
+        guard case .channel(let reference) = origin, let channel = node.channel(reference) else { return .done }
+        if queue.hasExclusiveConsumer || consume.exclusive && (rotation.isSingle || !queue.consumers.isEmpty) {
+            throw node.exclusiveUse(queue)
+        }
+        return .consuming(Consumer(consume, channel: channel, queue: queue, prefetch: prefetch), queue)
+    }
+
+    private func get(_ request: Request, from origin: Origin) throws(ProtocolException) -> Answer? {
+        touch()
+        if let entry = popFirst() {
+            // The answer counts the messages that are left.
+            if hasExpiring { _ = dropExpired() }
+            return .got(entry, queue)
+        }
+        guard readyCount > 0 else { return .empty }
+        if let failure = node.store.failure { throw ProtocolException(.internalError, failure.description) }
+        if reading.isUnderWay || isHeldBack || deadLettering.retry != nil {
+            queue.postpone(request, from: origin)
+        } else {
+            // Expired messages used up this slice: try again for the messages behind them.
+            node.submit(request, from: origin, in: queue.virtualHost)
+        }
+        return nil
+    }
+}

@@ -1,0 +1,382 @@
+internal import WarrenJournal
+
+/// The messages of a classic queue in this node's store, and their delivery. On a mirror it is the copy, which delivers
+/// nothing.
+///
+/// A message keeps its sequence for life. The sequences in `sorted` are lower than all in `ready`.
+final class ClassicQueue {
+    /// Owns this object.
+    unowned let queue: Queue
+    /// Unowned: the node outlives everything it owns.
+    unowned(unsafe) let node: Node
+
+    /// The highest priority that the queue tells apart; 0 without priorities.
+    let maxPriority: UInt8
+    /// With priorities: for each level the highest sequence that has been taken out of the queue.
+    private(set) var takenUpTo: [UInt64]
+
+    /// Messages that were never delivered.
+    @exclusivity(unchecked) var ready = EntryRing<QueueEntry>()
+    /// Requeued messages; on a mirror and in a queue with priorities all messages. They are delivered before `ready`.
+    @exclusivity(unchecked) var sorted = SortedEntries()
+    /// Rejected messages that wait to be dead-lettered, and expired ones that would hold up consumers meanwhile.
+    @exclusivity(unchecked) var rejected = SortedEntries()
+    /// The sequence of the message that has come last.
+    @exclusivity(unchecked) var lastSequence: UInt64 = 0
+    /// Bytes of the bodies of ready messages.
+    @exclusivity(unchecked) private(set) var readyBytes = 0
+    /// The part of `readyBytes` that belongs to persistent messages.
+    @exclusivity(unchecked) private(set) var readyPersistentBytes = 0
+    /// Cold ready messages: on disk, not in memory.
+    @exclusivity(unchecked) var coldReady = 0
+    /// What commits that are not complete have put into the queue.
+    @exclusivity(unchecked) var openCommits = OpenCommits()
+    /// Highest arrival of a message that was delivered or marked since the start. On a mirror: as far as it has heard.
+    @exclusivity(unchecked) var deliveredUpTo: UInt64 = 0
+    /// Messages up to this arrival are marked as redelivered: a client may have got them before a restart, or from an
+    /// earlier leader. A message without the mark has never been delivered (RabbitMQ, "Reliability Guide"). Deliveries
+    /// wait for neither the disk nor mirrors, so after a crash nothing tells which ones there were.
+    @exclusivity(unchecked) var markedUpTo: UInt64 = 0
+
+    @exclusivity(unchecked) var rotation: ConsumerRotation
+    /// In the node's list of queues that have something to deliver.
+    @exclusivity(unchecked) var isScheduled = false
+    /// In the node's list of queues that are over their length.
+    private(set) var isNotedOverLength = false
+    /// Whether requeued messages have made it so. A new message goes to a waiting consumer before the limit applies, but
+    /// a requeued one meets the limit first, as in RabbitMQ.
+    @exclusivity(unchecked) private var isOverLengthByRequeue = false
+
+    /// Set if this node leads a mirrored queue.
+    @exclusivity(unchecked) var mirrorLeader: MirrorLeader?
+    /// Set if this node mirrors the queue.
+    var mirror: Mirror?
+
+    var reading = ReadAhead()
+    /// For each level.
+    var eviction: [EvictionProgress]
+    var deadLettering = DeadLetterWait()
+
+    /// Whether there may be messages that expire; without any, expiry costs nothing.
+    @exclusivity(unchecked) var hasExpiring = false
+    /// When the first message expires; nil if no timer is set for that.
+    var watchedExpiry: Instant?
+    /// When a message came into the empty queue while a consumer waited. Until the consumer has had its turn, messages
+    /// expire as of that moment: otherwise one with a TTL of 0 would never be delivered.
+    @exclusivity(unchecked) var arrivalForConsumer: Instant?
+    /// When the `expires` countdown began.
+    var lastUsed: Instant
+    /// When the `expires` limit is checked next. An earlier timer belongs to an old limit and is ignored.
+    var watchedUse: Instant?
+
+    init(_ queue: Queue) {
+        self.queue = queue
+        node = queue.node
+        lastUsed = queue.node.now
+        maxPriority = queue.settings.maxPriority
+        takenUpTo = maxPriority == 0 ? [] : Array(repeating: 0, count: Int(maxPriority) + 1)
+        eviction = Array(repeating: EvictionProgress(), count: Int(maxPriority) + 1)
+        rotation = ConsumerRotation(isSingle: queue.settings.hasSingleActiveConsumer)
+    }
+
+    var limits: QueueLimits { queue.limits }
+    /// Memory of its entries, in bytes.
+    var residentBytes: Int { ready.residentBytes + sorted.residentBytes + rejected.residentBytes }
+    var readyCount: Int { ready.count + sorted.count }
+    var lastArrival: UInt64 { QueueEntry.arrival(of: lastSequence) }
+
+    /// Makes sure that new messages arrive after the one with this sequence.
+    func hasSeen(_ sequence: UInt64) { lastSequence = max(lastArrival, QueueEntry.arrival(of: sequence)) }
+
+    /// Marks all messages that have come so far as redelivered.
+    func markAll() { markedUpTo = lastArrival }
+
+    /// Marks the message that has come last as redelivered.
+    func markLast() {
+        _ = update(lastSequence) { entry in
+            var marked = entry
+            marked.flags |= QueueEntry.redelivered
+            return marked
+        }
+        deliveredUpTo = lastArrival
+    }
+
+    /// Counts a message that has become ready.
+    @inline(__always)
+    func addBytes(of entry: QueueEntry) {
+        readyBytes &+= Int(entry.bodyBytes)
+        readyPersistentBytes &+= entry.persistentBytes
+    }
+
+    /// Counts a message that is no longer ready.
+    @inline(__always)
+    func subtractBytes(of entry: QueueEntry) {
+        readyBytes &-= Int(entry.bodyBytes)
+        readyPersistentBytes &-= entry.persistentBytes
+    }
+
+    // MARK: Messages in
+
+    /// Appends a message whose record already counts this queue's reference. Called by `Queue.enqueue`.
+    @inline(__always)
+    func append(_ record: RecordPosition, bodyBytes: UInt32, flags: UInt32, expiry: UInt64) {
+        lastSequence = maxPriority == 0 ? lastSequence &+ 1 : nextSequence(byPriorityOf: record)
+        let entry = QueueEntry(
+            sequence: lastSequence, record: record, bodyBytes: bodyBytes, flags: flags, expiry: expiry)
+        if maxPriority == 0 { ready.append(entry) } else { sorted.insert(entry) }
+        addBytes(of: entry)
+        if let mirrorLeader { mirrorLeader.enqueued(entry) }
+        if expiry != QueueEntry.never { noteExpiring() }
+        guard !isScheduled else { return }
+        schedule()
+        if isScheduled, readyCount == 1 { arrivalForConsumer = node.now }
+    }
+
+    /// Puts a message back at its position.
+    func putBack(_ entry: QueueEntry) {
+        sorted.insert(entry)
+        if let mirrorLeader { mirrorLeader.returned(entry) }
+        addBytes(of: entry)
+        if entry.isCold { coldReady += 1 } else { noteLate(entry) }
+        noteLength()
+        isOverLengthByRequeue = isNotedOverLength
+        if entry.expiry != QueueEntry.never { noteExpiring() }
+        if !isScheduled { schedule() }
+    }
+
+    // MARK: Limits
+
+    /// Whether one more message would take the queue over its limit.
+    func isFull(forBodyBytes bodyBytes: Int) -> Bool {
+        limits.isOver(count: readyCount + 1, bytes: readyBytes &+ bodyBytes)
+    }
+
+    /// Whether a message is refused (RabbitMQ, "Queue Length Limit": reject-publish).
+    func refuses(bodyBytes: Int) -> Bool {
+        guard limits.rejectsPublishes else { return false }
+        // Waiting consumers take the ready messages in this tick.
+        guard rotation.activeCount == 0 else { return limits.isOver(count: 1, bytes: bodyBytes) }
+        return isFull(forBodyBytes: bodyBytes)
+    }
+
+    /// Lets waiting consumers take messages now, if the queue would refuse one more. That shows whether they still wait:
+    /// otherwise all publishes of one read would pass the limit.
+    func makeRoom(forBodyBytes bodyBytes: Int) {
+        guard limits.rejectsPublishes, isFull(forBodyBytes: bodyBytes) else { return }
+        var budget = Limits.deliveriesPerTurn
+        deliverWaiting(budget: &budget)
+        // A message with no time to live that no consumer has taken must not keep out the next one of the same read.
+        if hasExpiring, rotation.activeCount == 0 { _ = dropExpired(includingNow: true) }
+    }
+
+    /// Whether the oldest messages must go. A queue that refuses publishes keeps them, also when commits and requeued
+    /// messages have made it longer than its limit. A mirror leaves that to its leader.
+    private var isOverLength: Bool {
+        !limits.rejectsPublishes && queue.isLocal
+            && limits.isOver(count: readyCount - openCommits.count, bytes: readyBytes - openCommits.bytes)
+    }
+
+    /// Whether rejected messages wait to be dead-lettered, or expired and surplus ones up to an arrival.
+    func isDeadLettering(through last: UInt64) -> Bool {
+        guard queue.deadLetters != nil else { return false }
+        guard rejected.isEmpty else { return true }
+        return mustDropHead(through: last)
+    }
+
+    /// Whether the first message is expired or surplus, and has at most this arrival.
+    func mustDropHead(through last: UInt64) -> Bool {
+        guard let head = firstEntry, head.arrival <= last else { return false }
+        return isOverLength || head.expiry < node.now.nanoseconds
+    }
+
+    /// The last arrival of the expired and surplus messages at the head that wait to be dead-lettered; 0 for none.
+    var lastDead: UInt64 {
+        guard queue.deadLetters != nil else { return 0 }
+        var last: UInt64 = 0
+        var count = readyCount - openCommits.count
+        var bytes = readyBytes - openCommits.bytes
+        func isDead(_ entry: QueueEntry) -> Bool {
+            let isSurplus = !limits.rejectsPublishes && limits.isOver(count: count, bytes: bytes)
+            guard isSurplus || entry.expiry < node.now.nanoseconds else { return false }
+            last = max(last, entry.arrival)
+            count -= 1
+            bytes -= Int(entry.bodyBytes)
+            return true
+        }
+        guard sorted.visit(limit: .max, { isDead($0) }) else { return last }
+        var place = 0
+        while place < ready.count, isDead(ready[place]) { place += 1 }
+        return last
+    }
+
+    /// Has the oldest messages dropped after this tick's deliveries, if the queue is over its length.
+    @inline(never)
+    func noteLength() {
+        guard !isNotedOverLength, limits.limitsLength, isOverLength else { return }
+        isNotedOverLength = true
+        node.work.add(overLength: queue)
+    }
+
+    /// Drops the oldest messages until the queue is within its length, at most `budget` of them; returns whether it is.
+    func dropHead(budget: inout Int) -> Bool {
+        while isOverLength, budget > 0 {
+            // The first message cannot be dead-lettered yet. The queue is noted again when it can.
+            guard canDropHead() else { break }
+            guard let entry = removeFirst() else { break }
+            node.deadLetter(entry, of: queue, .maxLength)
+            budget -= 1
+        }
+        // The next message may expire earlier than the dropped ones.
+        if hasExpiring { watchHead() }
+        guard !isOverLength || budget > 0 else { return false }
+        (isNotedOverLength, isOverLengthByRequeue) = (false, false)
+        return true
+    }
+
+    // MARK: Messages out
+
+    /// The next message in order, if any. Expired ones before it are dropped.
+    func popFirst() -> QueueEntry? {
+        if isHeldBack { return nil }
+        if hasExpiring, !dropExpired() { return nil }
+        if coldReady > 0, !prepareHead() { return nil }
+        guard var entry = removeFirst() else { return nil }
+        #if PLANTED_FAULTS
+            if node.plantedFault == .forgetMarks { markedUpTo = 0 }
+        #endif
+        if entry.arrival <= markedUpTo { entry.flags |= QueueEntry.redelivered }
+        // The next message may expire earlier than this one.
+        if hasExpiring { watchHead() }
+        return entry
+    }
+
+    var firstEntry: QueueEntry? { sorted.first ?? (ready.isEmpty ? nil : ready.first) }
+
+    func removeFirst() -> QueueEntry? {
+        let entry: QueueEntry
+        if let back = sorted.popFirst() {
+            entry = back
+            if maxPriority > 0 { takenUpTo[level(of: entry)] = max(takenUpTo[level(of: entry)], entry.sequence) }
+        } else if !ready.isEmpty {
+            entry = ready.first
+            ready.removeFirst()
+        } else {
+            return nil
+        }
+        subtractBytes(of: entry)
+        if entry.isCold { coldReady -= 1 }
+        return entry
+    }
+
+    /// Removes all ready messages: the queue is empty at once, the memory is freed in slices.
+    func discardReady() {
+        if queue.isDeleted {
+            dropRejected()
+        } else {
+            mirrorLeader?.purged(readyRanges) { readyCount(through: $0) }
+            node.store.journalPurge(of: self)
+        }
+        var removed = RemovedEntries(ready: EntryRing(), sorted: SortedEntries())
+        swap(&removed.ready, &ready)
+        swap(&removed.sorted, &sorted)
+        (readyBytes, readyPersistentBytes, coldReady) = (0, 0, 0)
+        if removed.count > 0 { node.later(.release(PendingRelease(removed))) }
+    }
+
+    // MARK: Deliveries
+
+    /// Lets a consumer take its turns again.
+    func resume(_ consumer: Consumer) {
+        if rotation.add(consumer), !isScheduled { schedule() }
+    }
+
+    /// A consumer has left the queue. If it was the single active one, the oldest with the highest priority follows it.
+    func removed(_ consumer: Consumer) {
+        touch()
+        guard rotation.removed(consumer), let next = queue.subscribed.min(by: { $0.priority > $1.priority })
+        else { return }
+        resume(next)
+    }
+
+    /// Asks the node to call `deliver` in the next tick, if there are messages and consumers.
+    @inline(never)
+    func schedule() {
+        guard rotation.activeCount > 0, readyCount > 0, !queue.isDeleted else { return }
+        isScheduled = true
+        node.schedule(queue)
+    }
+
+    /// Whether the queue must not deliver for now; see `MirrorLeader.isHoldingBack`.
+    @inline(__always)
+    var isHeldBack: Bool { mirrorLeader?.isHoldingBack ?? false }
+
+    /// Delivers up to `budget` messages, consumers in turn, until messages, credit or room end.
+    /// Returns what is left of the budget; 0 means that there may be more to do.
+    func deliver(budget: Int) -> Int {
+        defer { arrivalForConsumer = nil }
+        if isHeldBack { return budget }
+        var budget = budget
+        if isOverLengthByRequeue { _ = dropHead(budget: &budget) }
+        if hasExpiring, !dropExpired() { return budget }
+        while budget > 0, readyCount > 0, let consumer = rotation.next() {
+            let delivered = deliverRun(to: consumer, limit: rotation.activeCount == 1 ? budget : 1)
+            // Expired messages took the slice, or the first message is being read back. Deliveries resume later.
+            if delivered == 0 { break }
+            budget -= delivered
+            rotation.advance()
+        }
+        return budget
+    }
+
+    /// Gives waiting consumers a turn ahead of the tick's deliveries, and takes it from a budget of messages.
+    func deliverWaiting(budget: inout Int) {
+        guard isScheduled else { return }
+        let share = min(budget, Limits.deliveriesPerTurn)
+        budget -= share - deliver(budget: share)
+        // The queue stays scheduled, so `append` would not note that the next message finds it empty.
+        if readyCount == 0, rotation.activeCount > 0 { arrivalForConsumer = node.now }
+    }
+
+    private func deliverRun(to consumer: Consumer, limit: Int) -> Int {
+        // Each use of an unowned reference costs two atomic operations: read them once.
+        let (channel, queue): (Channel, Queue) = (consumer.channel, queue)
+        var delivered = 0
+        while delivered < limit, consumer.hasCredit(on: channel), channel.canTakeDelivery, let entry = popFirst() {
+            channel.deliver(entry, from: queue, to: consumer)
+            delivered += 1
+        }
+        if delivered > 0 { (consumer.wasServed, consumer.lastTag) = (true, channel.lastDeliveryTag) }
+        if consumer.isAutomaticAck {
+            queue.counters.deliverNoAck &+= UInt64(delivered)
+        } else {
+            queue.counters.deliver &+= UInt64(delivered)
+        }
+        return delivered
+    }
+}
+
+/// Messages of a purged or deleted queue that are still to be released.
+struct RemovedEntries: ~Copyable {
+    var ready: EntryRing<QueueEntry>
+    var sorted: SortedEntries
+
+    var count: Int { ready.count + sorted.count }
+}
+
+extension Queue {
+    /// Appends a message to a local queue. Its record already counts this queue's reference.
+    @inline(__always)
+    func enqueue(_ record: RecordPosition, bodyBytes: UInt32, flags: UInt32, expiry: UInt64) {
+        guard let classic else { preconditionFailure("`Node.publish` gives only local queues a record") }
+        counters.publish &+= 1
+        classic.append(record, bodyBytes: bodyBytes, flags: flags, expiry: self.expiry(of: expiry))
+        if limits.limitsLength { classic.noteLength() }
+    }
+
+    /// The expiry of a new message: the earlier of its own expiry and the end of the queue's message TTL.
+    @inline(__always)
+    func expiry(of expiry: UInt64) -> UInt64 {
+        guard let lifetime = limits.messageTTL else { return expiry }
+        return min(expiry, node.now.advanced(milliseconds: lifetime).nanoseconds)
+    }
+}

@@ -1,0 +1,104 @@
+internal import WarrenJournal
+
+/// A mirror's copy of a queue. The messages are in `sorted`, in order, so they are delivered first if this node
+/// becomes the leader.
+extension ClassicQueue {
+    /// Takes a message from the leader; returns whether it was written down. The record carries one reference.
+    func addCopy(
+        _ record: RecordPosition, _ shape: MessageRecord.Shape, _ message: MirrorOperation.Message
+    ) -> Bool {
+        hasSeen(message.sequence)
+        guard sorted.entry(message.sequence) == nil else {
+            node.store.release(record)
+            return false
+        }
+        let expiry = node.store.expiry(ofWall: message.wallExpiry)
+        var flags = UInt32(message.flags) & QueueEntry.persistent
+        let isKept = flags != 0 && queue.isDurable
+        if isKept {
+            let name = MessageName(queue: queue.id, sequence: message.sequence)
+            flags |= node.store.journal(mirrored: record, as: name, wallExpiry: message.wallExpiry)
+        }
+        let entry = QueueEntry(
+            sequence: message.sequence, record: record, bodyBytes: UInt32(clamping: shape.bodyBytes), flags: flags,
+            expiry: expiry)
+        sorted.insert(entry)
+        addBytes(of: entry)
+        noteLate(entry)
+        return isKept
+    }
+
+    /// The leader has removed a message.
+    func endCopy(of sequence: UInt64) {
+        guard let entry = sorted.remove(sequence) else { return }
+        subtractBytes(of: entry)
+        if entry.isCold { coldReady -= 1 }
+        node.drop(entry, of: queue)
+    }
+
+    /// The leader has removed all messages of a range.
+    func endCopies(in range: ClosedRange<UInt64>) {
+        for entry in entries(in: range) { endCopy(of: entry.sequence) }
+    }
+
+    /// Adds a message of the copy that was recovered from the journal.
+    func restoreCopy(_ entry: QueueEntry) {
+        sorted.insert(entry)
+        addBytes(of: entry)
+        if entry.isCold { coldReady += 1 }
+        hasSeen(entry.sequence)
+    }
+
+    /// Removes all messages outside the ranges that the leader holds; returns the ranges that are missing here.
+    func keepOnly(_ held: [ClosedRange<UInt64>]) -> [ClosedRange<UInt64>] {
+        var ended: [UInt64] = []
+        _ = sorted.visit(limit: .max) { entry in
+            if !held.hold(entry.sequence) { ended.append(entry.sequence) }
+            return true
+        }
+        for sequence in ended { endCopy(of: sequence) }
+        for range in held { hasSeen(range.upperBound) }
+        return held.subtracting(sorted.sequenceRuns)
+    }
+
+    /// Empties the copy. The record `begunAnew` cancels all earlier records of the queue, so that the same messages can
+    /// be written again.
+    func beginCopyAnew() {
+        discardReady()
+        deliveredUpTo = 0
+        if node.store.journal.keepsBytes, queue.isDurable { node.store.journalNewBeginning(of: queue) }
+    }
+
+    /// The leader has delivered messages up to an arrival.
+    func leaderDelivered(upTo arrival: UInt64) { deliveredUpTo = max(deliveredUpTo, arrival) }
+}
+
+extension [ClosedRange<UInt64>] {
+    /// Whether a range contains a number; the ranges ascend.
+    func hold(_ number: UInt64) -> Bool {
+        var (low, high) = (0, count)
+        while low < high {
+            let middle = (low + high) / 2
+            if self[middle].upperBound < number { low = middle + 1 } else { high = middle }
+        }
+        return low < count && self[low].lowerBound <= number
+    }
+
+    /// These ranges without the others; both lists ascend.
+    func subtracting(_ others: [ClosedRange<UInt64>]) -> [ClosedRange<UInt64>] {
+        var result: [ClosedRange<UInt64>] = []
+        var place = 0
+        for range in self {
+            var start = range.lowerBound
+            while place < others.count, others[place].upperBound < start { place += 1 }
+            var next = place
+            while next < others.count, others[next].lowerBound <= range.upperBound {
+                if others[next].lowerBound > start { result.append(start...others[next].lowerBound - 1) }
+                start = Swift.max(start, others[next].upperBound + 1)
+                next += 1
+            }
+            if start <= range.upperBound { result.append(start...range.upperBound) }
+        }
+        return result
+    }
+}

@@ -1,0 +1,181 @@
+internal import WarrenBasics
+internal import WarrenJournal
+
+/// A mirror's side of the link to the leader: how far the mirror has followed.
+///
+/// The messages themselves are in `copy`, in order, and only the leader's operations change them. To become
+/// the leader, this node only has to start delivering.
+final class Mirror {
+    /// A message whose chunks have not all arrived.
+    private struct Assembly {
+        let message: MirrorOperation.Message
+        let operation: UInt64
+        let record: RecordPosition
+        let shape: MessageRecord.Shape
+        var next = 0
+    }
+
+    /// Unowned: not used after `end`, when the queue may be gone.
+    private unowned let copy: ClassicQueue
+    /// Unowned: the node outlives everything it owns.
+    private unowned(unsafe) let node: Node
+    private unowned(unsafe) let mirrors: Mirrors
+    private var leader: UInt32 = 0
+    private var header = MirrorHeader(epoch: 0, session: 0, index: 0)
+    private var assembly: Assembly?
+    /// The last operation carried out, the last one that is safe here, and the number of disk writes still awaited.
+    private var done: UInt64 = 0
+    private var safe: UInt64 = 0
+    private var awaited = 0
+    private var hasWritten = false
+    private var isNoted = false
+    /// Whether the leader has begun a session.
+    private(set) var hasBegun = false
+
+    init(_ copy: ClassicQueue, in mirrors: Mirrors) {
+        self.copy = copy
+        self.mirrors = mirrors
+        node = mirrors.node
+    }
+
+    func peerDown(_ peer: UInt32) {
+        if peer == leader { end() }
+    }
+
+    /// Acknowledges nothing any more, not even what the disk reports later.
+    func end() {
+        abandon()
+        header = MirrorHeader(epoch: 0, session: 0, index: 0)
+    }
+
+    /// Drops a message whose chunks have not all arrived.
+    func abandon() {
+        if let assembly { node.store.release(assembly.record) }
+        assembly = nil
+    }
+
+    /// Handles a frame from the leader.
+    func receive(
+        _ kind: ClusterFrame.Kind, _ header: MirrorHeader, _ payload: UnsafeRawBufferPointer, from peer: UInt32
+    ) throws(ClusterFrame.Failure) {
+        if kind == .mirrorBegin {
+            guard let begin = MirrorBegin(payload) else { throw .malformed }
+            abandon()
+            (leader, self.header) = (peer, header)
+            hasBegun = true
+            self.begin(begin)
+            return
+        }
+        guard header.session == self.header.session, header.epoch == self.header.epoch, peer == leader else {
+            return
+        }
+        var reader = ByteReader(payload)
+        while reader.remaining > 0 { try carryOut(&reader) }
+        acknowledge()
+    }
+
+    private func begin(_ begin: MirrorBegin) {
+        done = begin.operation
+        safe = 0
+        awaited = 0
+        if let held = begin.held {
+            let missing = copy.keepOnly(held)
+            hasWritten = true
+            mirrors.member.write(.mirrorMissing, copy.queue.id, to: leader) {
+                header.encode(into: &$0)
+                MirrorRanges.encode(missing, into: &$0)
+            }
+        } else {
+            copy.beginCopyAnew()
+            hasWritten = true
+        }
+        copy.leaderDelivered(upTo: begin.deliveredUpTo)
+        acknowledge()
+    }
+
+    // MARK: Operations
+
+    private func carryOut(_ reader: inout ByteReader) throws(ClusterFrame.Failure) {
+        guard let operation = reader.uint64(), let kind = reader.uint8().flatMap(MirrorOperation.Kind.init) else {
+            throw .malformed
+        }
+        switch kind {
+        case .message: return try receiveMessage(&reader, operation)
+        case .chunk: return try receiveChunk(&reader)
+        case .ended:
+            guard let count = reader.uint32(), var sequences = reader.bytes(8 * Int(count)).map({ ByteReader($0) })
+            else { throw .malformed }
+            while let sequence = sequences.uint64() { copy.endCopy(of: sequence) }
+        case .endedRange:
+            guard let range = reader.bytes(16).flatMap(MirrorRanges.decode)?.first else { throw .malformed }
+            copy.endCopies(in: range)
+        case .delivered:
+            guard let sequence = reader.uint64() else { throw .malformed }
+            copy.leaderDelivered(upTo: sequence)
+        }
+        done = operation
+    }
+
+    private func receiveMessage(_ reader: inout ByteReader, _ operation: UInt64) throws(ClusterFrame.Failure) {
+        guard let message = MirrorOperation.Message(from: &reader), assembly == nil,
+            let bytes = reader.bytes(message.size), let (record, shape) = node.store.allocate(mirrored: bytes)
+        else { throw .malformed }
+        let assembly = Assembly(message: message, operation: operation, record: record, shape: shape)
+        if shape.isChunked { self.assembly = assembly } else { finish(assembly) }
+    }
+
+    private func receiveChunk(_ reader: inout ByteReader) throws(ClusterFrame.Failure) {
+        guard var assembly = self.assembly, let count = reader.uint32().map({ Int($0) }),
+            let start = reader.bytes(count)?.baseAddress,
+            count == MessageRecord.chunkBytes(assembly.next, of: assembly.shape.bodyBytes)
+        else { throw .malformed }
+        let memory = node.store.memory.allocate(count)
+        node.store.memory.bytes(of: memory).copyMemory(from: start, byteCount: count)
+        MessageRecord.setChunk(
+            assembly.next, to: MessageRecord.Chunk(memory: memory), of: node.store.memory.bytes(of: assembly.record),
+            assembly.shape)
+        assembly.next += 1
+        self.assembly = assembly
+        guard assembly.next == assembly.shape.chunkCount else { return }
+        self.assembly = nil
+        finish(assembly)
+    }
+
+    private func finish(_ assembly: Assembly) {
+        if copy.addCopy(assembly.record, assembly.shape, assembly.message) { hasWritten = true }
+        done = max(done, assembly.operation)
+    }
+
+    // MARK: Acknowledging
+
+    /// Acknowledges what has been carried out: at once, or when the disk has it.
+    private func acknowledge() {
+        guard hasWritten || awaited > 0 else { return isSafe(done) }
+        hasWritten = false
+        awaited += 1
+        node.store.whenDurable(.mirrored(self, session: header.session, operation: done))
+    }
+
+    /// The disk has all that was written up to an operation.
+    func durable(_ session: UInt64, _ operation: UInt64) {
+        guard session == header.session else { return }
+        awaited -= 1
+        isSafe(operation)
+    }
+
+    private func isSafe(_ operation: UInt64) {
+        safe = max(safe, operation)
+        guard !isNoted else { return }
+        isNoted = true
+        mirrors.noteAcknowledging(self)
+    }
+
+    func sendAcknowledgement() {
+        isNoted = false
+        guard header.epoch > 0, !copy.queue.isDeleted else { return }
+        mirrors.member.write(.mirrorAcknowledged, copy.queue.id, to: leader) {
+            header.encode(into: &$0)
+            $0.appendNumber(safe)
+        }
+    }
+}

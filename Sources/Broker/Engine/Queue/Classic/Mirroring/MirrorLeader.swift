@@ -1,0 +1,496 @@
+internal import DequeModule
+internal import WarrenJournal
+
+/// An event that waits until all mirrors in sync have the queue's changes.
+enum MirrorWaiter {
+    /// The confirm of a channel's publish.
+    case confirm(Channel, number: UInt64)
+    /// The answer to a publish of the control plane.
+    case control(UInt64)
+    /// A transaction's commit.
+    case commit(TransactionEnd)
+    /// The end of a message whose dead letter is in this queue.
+    case deadLetter(MirroredDeadLetter)
+}
+
+/// The leader's side of a mirrored queue: a session with each mirror, and the confirms and commits that wait for them.
+///
+/// Each change of the queue is an operation, numbered from 1 and sent to every mirror in order. A mirror acknowledges
+/// the last operation that it has: on its disk, if the leader would write it to disk. A message is confirmed once all
+/// mirrors in sync have acknowledged its operation. If one of them goes down, all confirms wait until the metadata has
+/// removed it.
+final class MirrorLeader {
+    private enum Phase {
+        /// The epoch has just begun, with these messages. The mirrors in sync must first say which of them they lack: a
+        /// delivered message could not be sent to them any more.
+        case comparing(held: [ClosedRange<UInt64>])
+        case delivering
+        /// A new mirror is sent the messages from before it joined.
+        case synchronising(MirrorSync)
+        /// `isDone`: whether the waiting confirms and commits have succeeded.
+        case ended(isDone: Bool)
+    }
+
+    private struct Waiting {
+        let operation: UInt64
+        let waiter: MirrorWaiter
+    }
+
+    /// Owns this object. Not used after `end`: others may keep a leader longer than its queue.
+    unowned let classic: ClassicQueue
+    /// Unowned: the node outlives everything it owns.
+    unowned(unsafe) let node: Node
+    unowned(unsafe) let mirrors: Mirrors
+    let epoch: UInt64
+    private var phase = Phase.delivering
+    /// Whether a mirror knows of a later leader. This can happen in any phase.
+    private var isSuperseded = false
+    /// By their nodes, ascending.
+    private(set) var sessions: [MirrorSession] = []
+    /// Mirrors that went down, until the metadata has removed them.
+    private(set) var failed: [UInt32] = []
+    /// Those of them that the metadata counts as in sync, or may count so by now. Until it has removed them, one of
+    /// them may become the next leader.
+    private var missed: [UInt32] = []
+    /// Mirrors that did not answer while much was published. Nothing is kept for them until they do.
+    private var silent: [UInt32] = []
+    private(set) var lastOperation: UInt64 = 0
+    private var waiting = Deque<Waiting>()
+    /// Transactions that are not durable here, and the first operation that may belong to each.
+    private var open: [(end: TransactionEnd, operation: UInt64)] = []
+    private var released: UInt64 = 0
+    /// Messages that have left the queue since operations were last sent.
+    private var ended: [UInt64] = []
+    private var delivered: UInt64 = 0
+    var hasDelivered = false
+    /// Whether an operator has asked to synchronise the mirrors, and some still lack messages.
+    var isSyncAsked = false
+    private var isNoted = false
+
+    init(_ classic: ClassicQueue, _ mirroring: QueueMirroring, in mirrors: Mirrors) {
+        self.classic = classic
+        self.mirrors = mirrors
+        node = mirrors.node
+        epoch = mirroring.epoch
+        let held = classic.heldRanges
+        if !held.isEmpty, !mirroring.inSync.isEmpty { phase = .comparing(held: held) }
+        for home in mirroring.inSync { open(home.node, isCounted: true) }
+    }
+
+    var queue: Queue { classic.queue }
+    var mirroring: QueueMirroring? { queue.mirroring }
+
+    // MARK: Phases
+
+    /// Whether the queue must not deliver.
+    var isHoldingBack: Bool { if case .delivering = phase { isSuperseded } else { true } }
+    /// The synchronisation that is under way.
+    var sync: MirrorSync? { if case .synchronising(let sync) = phase { sync } else { nil } }
+    private var hasEnded: Bool { if case .ended = phase { true } else { false } }
+
+    /// A mirror has been compared, or is gone. Starts to deliver once the missing messages of all mirrors in sync are
+    /// about to be sent.
+    private func mirrorCompared() {
+        guard case .comparing = phase, !sessions.contains(where: { $0.isCounted && $0.phase != .streaming }) else {
+            return
+        }
+        phase = .delivering
+        classic.resumeDeliveries()
+    }
+
+    /// Starts to send a new mirror the earlier messages, one mirror at a time.
+    func beginSync() {
+        guard case .delivering = phase, queue.pendingGets == 0,
+            let session = sessions.first(where: {
+                $0.phase == .streaming && $0.hasAnswered && $0.isBehind && !$0.isCounted
+            })
+        else { return }
+        phase = .synchronising(MirrorSync(session, of: self, in: node))
+        continueSync()
+    }
+
+    /// Continues the synchronisation, and ends it once the mirror has everything.
+    func continueSync() {
+        guard sync?.proceed() == true, let session = sync?.session else { return }
+        session.predating = 0
+        mirrors.review()
+        endSync()
+    }
+
+    private func endSync() {
+        sync?.end()
+        phase = .delivering
+        classic.resumeDeliveries()
+    }
+
+    /// A mirror knows of a later leader: this node must not deliver any more.
+    func superseded() { isSuperseded = true }
+
+    /// Ends mirroring here. `isDone` if the queue has no mirrors any more or is deleted: the waiting confirms and
+    /// commits succeed. False if another node leads it now: they fail, because the new leader may not have their
+    /// messages.
+    func end(isDone: Bool) {
+        sync?.end()
+        phase = .ended(isDone: isDone)
+        open = []
+        for session in sessions { session.end(in: node) }
+        sessions = []
+        let waiting = waiting
+        self.waiting.removeAll()
+        for entry in waiting { happened(entry.waiter, isDone: isDone) }
+    }
+
+    // MARK: Sessions
+
+    func session(_ node: UInt32) -> MirrorSession? { sessions.first { $0.node == node } }
+
+    private func open(_ peer: UInt32, isCounted: Bool) {
+        flushEnded()
+        let session = MirrorSession(
+            node: peer, number: mirrors.newSessionNumber(), index: node.topology.index, isCounted: isCounted,
+            after: lastOperation)
+        sessions.append(session)
+        sessions.sort { $0.node < $1.node }
+        begin(session)
+    }
+
+    /// Starts the session with a mirror, if it is up.
+    private func begin(_ session: MirrorSession) {
+        guard session.phase == .waiting, mirrors.member.isUp(session.node) else { return }
+        session.silentSince = mirrors.member.heartbeats
+        let begin: MirrorBegin
+        if session.isCounted {
+            session.phase = .comparing
+            let held = if case .comparing(let held) = phase { held } else { [ClosedRange<UInt64>]() }
+            begin = MirrorBegin(operation: 0, deliveredUpTo: classic.deliveredUpTo, held: held)
+        } else {
+            session.phase = .streaming
+            session.predating = classic.heldCount
+            session.predatesThrough = classic.lastArrival
+            begin = MirrorBegin(operation: lastOperation, deliveredUpTo: classic.deliveredUpTo, held: nil)
+        }
+        mirrors.member.write(.mirrorBegin, queue.id, to: session.node) {
+            header(session).encode(into: &$0)
+            begin.encode(into: &$0)
+        }
+        noteSending()
+    }
+
+    private func header(_ session: MirrorSession) -> MirrorHeader {
+        MirrorHeader(epoch: epoch, session: session.number, index: session.index)
+    }
+
+    private func close(_ session: MirrorSession) {
+        session.end(in: node)
+        sessions.removeAll { $0 === session }
+        if sync?.session === session { endSync() }
+    }
+
+    /// The metadata has changed the queue's mirrors in the same epoch.
+    func mirroringChanged() {
+        guard let mirroring else { return }
+        for session in sessions where !mirroring.isMirror(session.node) { close(session) }
+        // A mirror that was lost and has joined again needs a new session.
+        for mirror in mirroring.unsynchronised {
+            if let session = session(mirror.node), session.index < mirror.index { close(session) }
+        }
+        failed.removeAll { !mirroring.isMirror($0) }
+        missed.removeAll { !mirroring.isMirror($0) }
+        silent.removeAll { !mirroring.isMirror($0) }
+        for home in mirroring.inSync { session(home.node)?.isCounted = true }
+        openMissing()
+        release()
+        mirrorCompared()
+    }
+
+    private func openMissing() {
+        for mirror in mirroring?.unsynchronised ?? []
+        where session(mirror.node) == nil && !failed.contains(mirror.node) && !silent.contains(mirror.node)
+            && mirrors.member.isUp(mirror.node)
+        {
+            open(mirror.node, isCounted: false)
+        }
+    }
+
+    func peerUp(_ peer: UInt32) {
+        if let session = session(peer) { begin(session) }
+        openMissing()
+    }
+
+    func peerDown(_ peer: UInt32) {
+        silent.removeAll { $0 == peer }
+        guard let session = session(peer) else { return }
+        close(session)
+        failed.append(peer)
+        if session.isCounted { missed.append(peer) }
+        mirrorCompared()
+        mirrors.review()
+    }
+
+    // MARK: Operations
+
+    /// A message has been put into the queue.
+    func enqueued(_ entry: QueueEntry) {
+        lastOperation += 1
+        append(entry)
+    }
+
+    private func append(_ entry: QueueEntry) {
+        for session in sessions {
+            node.store.memory.retain(entry.record)
+            session.append(lastOperation, content(of: entry), byteCount: Int(entry.bodyBytes))
+        }
+        noteSending()
+    }
+
+    func content(of entry: QueueEntry) -> MirrorSession.Item.Content {
+        let flags = UInt8(entry.flags & QueueEntry.persistent)
+        return .message(
+            entry.record, sequence: entry.sequence, wallExpiry: node.store.wallExpiry(entry.expiry), flags: flags)
+    }
+
+    /// A message has left the queue.
+    @inline(never)
+    func ended(_ entry: QueueEntry) {
+        ended.append(entry.sequence)
+        sync?.ended(entry.sequence)
+        for session in sessions where session.isBehind && entry.arrival <= session.predatesThrough {
+            session.predating -= 1
+            if !session.isBehind { mirrors.review() }
+        }
+        noteSending()
+    }
+
+    /// The last message that has left the queue was dead-lettered. Until the dead letter is safe, the mirrors keep the
+    /// message. `letter` has a reference to its record.
+    func deadLettered(_ entry: QueueEntry, as letter: Publish) {
+        if ended.last == entry.sequence { ended.removeLast() }
+        node.committing?.awaitMirroredDeadLetter()
+        node.store.whenDurable(
+            .deadLetter(MirroredDeadLetter(of: entry.sequence, in: self, as: letter, commit: node.committing)))
+    }
+
+    /// The dead letter of a message is safe: the mirrors can drop the message.
+    func ended(_ sequence: UInt64) {
+        guard !hasEnded else { return }
+        ended.append(sequence)
+        noteSending()
+    }
+
+    /// All ready messages have been purged.
+    func purged(_ ranges: [ClosedRange<UInt64>], countThrough: (UInt64) -> Int) {
+        guard !ranges.isEmpty else { return }
+        flushEnded()
+        lastOperation += 1
+        sync?.purged(ranges)
+        for session in sessions {
+            session.append(lastOperation, .endedRanges(ranges), byteCount: ranges.count * 25)
+            guard session.isBehind else { continue }
+            session.predating -= countThrough(session.predatesThrough)
+            if !session.isBehind { mirrors.review() }
+        }
+        noteSending()
+    }
+
+    /// Messages up to an arrival may have been delivered.
+    func delivered(upTo arrival: UInt64) {
+        guard arrival > delivered else { return }
+        delivered = arrival
+        hasDelivered = true
+        noteSending()
+    }
+
+    func flushEnded() {
+        if hasDelivered {
+            hasDelivered = false
+            lastOperation += 1
+            for session in sessions { session.append(lastOperation, .delivered(delivered), byteCount: 17) }
+        }
+        guard !ended.isEmpty else { return }
+        lastOperation += 1
+        for session in sessions { session.append(lastOperation, .ended(ended), byteCount: ended.count * 8 + 13) }
+        ended.removeAll(keepingCapacity: true)
+    }
+
+    func noteSending() {
+        guard !isNoted else { return }
+        isNoted = true
+        mirrors.noteSending(self)
+    }
+
+    /// A transaction is about to change the queue. Until it is durable here, the mirrors are sent nothing more: the
+    /// next leader could otherwise have a part of a transaction that was never committed.
+    ///
+    /// - Returns: Whether this is the transaction's first change in the queue.
+    func holdBack(for end: TransactionEnd) -> Bool {
+        guard !hasEnded, !open.contains(where: { $0.end === end }) else { return false }
+        flushEnded()
+        open.append((end, lastOperation + 1))
+        return true
+    }
+
+    /// Whether operations are held back from the mirrors because a transaction is not durable yet.
+    var isHoldingBackMirrors: Bool { !open.isEmpty }
+
+    /// The transaction is durable.
+    func letGo(_ end: TransactionEnd) {
+        open.removeAll { $0.end === end }
+        noteSending()
+        mirrors.review()
+    }
+
+    /// Sends the mirrors what they have room for.
+    func send() {
+        isNoted = false
+        if sync?.hasReturned == true { continueSync() }
+        flushEnded()
+        // The transactions are in the order of their operations.
+        let limit = open.first?.operation ?? .max
+        for session in sessions {
+            var frames = Limits.mirrorFramesPerTick
+            while session.maySend(below: limit), frames > 0 {
+                frames -= 1
+                mirrors.member.write(.mirrorOperations, queue.id, to: session.node) { [self] in
+                    header(session).encode(into: &$0)
+                    session.write(below: limit, into: &$0, in: node) { [self] in
+                        session.chunkIsThere()
+                        noteSending()
+                    }
+                }
+            }
+            if session.maySend(below: limit) { noteSending() }
+        }
+        // Publishers wait for a mirror that is far behind, but not for one that has never answered: it may not know for a
+        // long time that it is a mirror.
+        for session in sessions
+        where !session.hasAnswered && !session.knowsItsRole && !session.isCounted
+            && session.backlog > Limits.mirrorBacklogBytes
+        {
+            close(session)
+            silent.append(session.node)
+        }
+    }
+
+    /// This node stops. The mirrors get what they have been sent, but cannot acknowledge it any more.
+    func nodeStops() {
+        for session in sessions { session.acknowledgeSent(through: lastOperation) }
+        release()
+    }
+
+    /// Bytes that the slowest mirror has not acknowledged.
+    var backlog: Int { sessions.map(\.backlog).max() ?? 0 }
+
+    // MARK: Replies
+
+    func receive(_ frame: ClusterFrame, _ header: MirrorHeader, from peer: UInt32) throws(ClusterFrame.Failure) {
+        if let place = silent.firstIndex(of: peer) {
+            silent.remove(at: place)
+            openMissing()
+            session(peer)?.knowsItsRole = true
+            return
+        }
+        guard let session = session(peer), session.number == header.session else { return }
+        session.silentSince = nil
+        let payload = frame.payload.dropFirst(MirrorHeader.byteCount)
+        if frame.kind == .mirrorAcknowledged {
+            let isFirst = !session.hasAnswered
+            guard let operation = payload.firstNumber, session.acknowledge(operation, through: lastOperation) else {
+                throw .malformed
+            }
+            noteSending()
+            release()
+            if isFirst || session.joinsAt != nil, mirroring?.isInSync(peer) == false { mirrors.review() }
+            if sync?.session === session { continueSync() }
+            return
+        }
+        guard session.phase == .comparing, let missing = MirrorRanges.decode(payload) else { throw .malformed }
+        session.phase = .fetching
+        copy(missing.flatMap { classic.entries(in: $0) }, to: session)
+    }
+
+    /// Sends a mirror the messages that it lacks, and then the operations since. Messages that are only on disk are read
+    /// back first.
+    ///
+    /// - Parameter warm: Messages in memory, each held by one reference: the queue may drop or move them while others are
+    ///   read.
+    private func copy(_ entries: [QueueEntry], after warm: [QueueEntry] = [], to session: MirrorSession) {
+        var warm = warm
+        for entry in entries where !entry.isCold {
+            node.store.memory.retain(entry.record)
+            warm.append(entry)
+        }
+        let cold = entries.filter(\.isCold)
+        guard !cold.isEmpty else { return stream(warm, to: session) }
+        classic.fetch(cold) { [self, warm] fetch in
+            var warm = warm
+            var again: [QueueEntry] = []
+            for (place, known) in cold.enumerated() {
+                // The message may have ended, and with it its place in the journal.
+                guard !queue.isDeleted, let entry = classic.entry(known.sequence) else { continue }
+                if !entry.isCold || entry.location != known.location {
+                    // The queue has read it back, or compaction has moved it.
+                    again.append(entry)
+                } else if let read = classic.warmed(entry, from: fetch, place) {
+                    warm.append(read)
+                }
+            }
+            copy(again, after: warm, to: session)
+        }
+    }
+
+    private func stream(_ warm: [QueueEntry], to session: MirrorSession) {
+        guard session.phase == .fetching, self.session(session.node) === session else {
+            for entry in warm { node.store.release(entry.record) }
+            return
+        }
+        session.prepend(warm.map { (content: content(of: $0), byteCount: Int($0.bodyBytes)) }, as: 0)
+        session.phase = .streaming
+        noteSending()
+        mirrorCompared()
+    }
+
+    // MARK: Waiting
+
+    /// Whether confirms must wait for a mirror.
+    var mustWait: Bool {
+        #if PLANTED_FAULTS
+            if node.plantedFault == .confirmBeforeMirrors { return false }
+        #endif
+        return mirroring?.inSync.isEmpty == false || !missed.isEmpty || sessions.contains(where: \.isCounted)
+    }
+
+    /// Waits until the mirrors in sync have acknowledged all operations so far.
+    func wait(_ waiter: MirrorWaiter) {
+        if case .ended(let isDone) = phase { return happened(waiter, isDone: isDone) }
+        // A transaction's acknowledgements must reach the mirrors too.
+        if case .commit = waiter { flushEnded() }
+        waiting.append(Waiting(operation: lastOperation, waiter: waiter))
+        release()
+    }
+
+    private func release() {
+        var limit = lastOperation
+        for home in mirroring?.inSync ?? [] {
+            limit = min(limit, session(home.node)?.acknowledged ?? released)
+        }
+        for session in sessions where session.isCounted { limit = min(limit, session.acknowledged) }
+        if !missed.isEmpty { limit = released }
+        released = max(released, limit)
+        while let first = waiting.first, first.operation <= released {
+            waiting.removeFirst()
+            happened(first.waiter, isDone: true)
+        }
+    }
+
+    private func happened(_ waiter: MirrorWaiter, isDone: Bool) {
+        switch waiter {
+        case .confirm(let channel, let number):
+            guard channel.phase == .open else { return }
+            channel.settleConfirms(number, through: number, isRefused: !isDone)
+            if isDone, let recorder = node.recorder, recorder.isWatching { recorder.mirrored(queue, for: channel) }
+        case .control(let number): node.answerControl(number, isDone ? .done : .failed(.leaderChanged))
+        case .commit(let end): end.partEnded(isDone: isDone, in: node)
+        case .deadLetter(let letter): letter.goOn(isDone: isDone)
+        }
+    }
+}

@@ -1,0 +1,200 @@
+internal import DequeModule
+internal import WarrenBasics
+internal import WarrenJournal
+
+/// The leader's session with one mirror: the operations that are still to be sent, in order, and the last one that the
+/// mirror has acknowledged.
+final class MirrorSession {
+    /// An operation that has not been sent.
+    struct Item {
+        enum Content {
+            /// Held by one reference.
+            case message(RecordPosition, sequence: UInt64, wallExpiry: UInt64, flags: UInt8)
+            case ended([UInt64])
+            case endedRanges([ClosedRange<UInt64>])
+            case delivered(UInt64)
+        }
+
+        /// Its number among the leader's operations.
+        let operation: UInt64
+        let content: Content
+        let byteCount: Int
+    }
+
+    enum Phase {
+        /// The mirror is not up yet.
+        case waiting
+        /// The mirror has been asked which messages it lacks.
+        case comparing
+        /// The missing messages are being read back.
+        case fetching
+        case streaming
+    }
+
+    let node: UInt32
+    let number: UInt64
+    /// The metadata index at which the node is known to be a mirror.
+    let index: UInt64
+    var phase = Phase.waiting
+    /// Whether confirms wait for the mirror: it is in sync, or is about to be.
+    var isCounted: Bool
+    /// All operations up to this one are safe with the mirror.
+    private(set) var acknowledged: UInt64
+    /// Whether the mirror has answered. Before that it may not know that it is a mirror, and may hold an old copy.
+    private(set) var hasAnswered = false
+    /// How many heartbeats the leader's node had sent when the session began; nil once the mirror has said anything.
+    var silentSince: UInt64?
+    /// Whether the mirror has answered an earlier session. It knows then that it is a mirror, and publishers wait for it.
+    var knowsItsRole = false
+    /// The mirror is in sync once it has acknowledged this operation.
+    var joinsAt: UInt64?
+    /// Messages from before the mirror joined that are still in the queue, and their highest possible arrival. As long
+    /// as there are any, the mirror is not in sync.
+    var predating = 0
+    var predatesThrough: UInt64 = 0
+    private var items = Deque<Item>()
+    /// Bytes that wait to be sent, about.
+    private(set) var waitingBytes = 0
+    private var underWay = Deque<(operation: UInt64, bytes: Int)>()
+    private var underWayBytes = 0
+    /// The next chunk of the message at the front; 0 where that has not begun.
+    private var nextChunk = 0
+    private var hasBegunChunked = false
+    private var isFetchingChunk = false
+
+    private static let overhead = 64
+
+    init(node: UInt32, number: UInt64, index: UInt64, isCounted: Bool, after operation: UInt64) {
+        self.node = node
+        self.number = number
+        self.index = index
+        self.isCounted = isCounted
+        acknowledged = isCounted ? 0 : operation
+    }
+
+    /// Whether the mirror lacks messages from before it joined.
+    var isBehind: Bool { predating > 0 }
+
+    func append(_ operation: UInt64, _ content: Item.Content, byteCount: Int) {
+        items.append(Item(operation: operation, content: content, byteCount: byteCount + Self.overhead))
+        waitingBytes += byteCount + Self.overhead
+    }
+
+    /// Puts the missing messages before everything else.
+    func prepend(_ contents: [(content: Item.Content, byteCount: Int)], as operation: UInt64) {
+        for (content, byteCount) in contents.reversed() {
+            items.prepend(Item(operation: operation, content: content, byteCount: byteCount + Self.overhead))
+            waitingBytes += byteCount + Self.overhead
+        }
+    }
+
+    /// The mirror has acknowledged everything up to an operation; false if there is no such operation yet.
+    func acknowledge(_ operation: UInt64, through last: UInt64) -> Bool {
+        guard operation <= last else { return false }
+        hasAnswered = true
+        acknowledged = max(acknowledged, operation)
+        while let first = underWay.first, first.operation <= operation {
+            underWay.removeFirst()
+            underWayBytes -= first.bytes
+        }
+        return true
+    }
+
+    /// Counts all operations that have been sent as acknowledged; `last` is the leader's last one.
+    func acknowledgeSent(through last: UInt64) {
+        guard phase == .streaming else { return }
+        // Messages that the mirror lacked at the start of the session have the operation 0.
+        acknowledged = max(acknowledged, items.first.map { max($0.operation, 1) - 1 } ?? last)
+    }
+
+    /// Bytes that the mirror has not acknowledged.
+    var backlog: Int { waitingBytes + underWayBytes }
+    /// Whether an operation below the limit can be sent now.
+    func maySend(below limit: UInt64) -> Bool {
+        phase == .streaming && items.first.map { $0.operation < limit } == true && !isFetchingChunk
+            // The mirror acknowledges a message only when it has all chunks, so the others must follow.
+            && (underWayBytes < Limits.mirrorWindowBytes || hasBegunChunked)
+    }
+
+    /// Writes the next operations, as many as fit into about one frame. `ready` is called when a missing chunk has been
+    /// read back.
+    func write(below limit: UInt64, into bytes: inout [UInt8], in node: Node, ready: @escaping () -> Void) {
+        let start = bytes.count
+        while bytes.count - start < Limits.relayPieceBytes, let item = items.first, item.operation < limit {
+            let before = bytes.count
+            guard write(item, into: &bytes, in: node, ready: ready) else {
+                underWayBytes += bytes.count - before
+                underWay.append((item.operation, bytes.count - before))
+                return
+            }
+            items.removeFirst()
+            waitingBytes -= item.byteCount
+            underWayBytes += bytes.count - before
+            underWay.append((item.operation, bytes.count - before))
+        }
+    }
+
+    /// Returns whether all of it is written.
+    private func write(_ item: Item, into bytes: inout [UInt8], in node: Node, ready: @escaping () -> Void) -> Bool {
+        func begin(_ kind: MirrorOperation.Kind) {
+            bytes.appendNumber(item.operation)
+            bytes.append(kind.rawValue)
+        }
+        switch item.content {
+        case .ended(let sequences):
+            begin(.ended)
+            bytes.appendNumber(UInt32(sequences.count))
+            for sequence in sequences { bytes.appendNumber(sequence) }
+        case .endedRanges(let ranges):
+            for range in ranges {
+                begin(.endedRange)
+                bytes.appendNumber(range.lowerBound)
+                bytes.appendNumber(range.upperBound)
+            }
+        case .delivered(let sequence):
+            begin(.delivered)
+            bytes.appendNumber(sequence)
+        case .message(let record, let sequence, let wallExpiry, let flags):
+            let memory = UnsafeRawPointer(node.store.memory.bytes(of: record))
+            let shape = MessageRecord.shape(of: memory)
+            if !hasBegunChunked {
+                begin(.message)
+                let count = shape.journaledBytes - (shape.isChunked ? 8 : 0)
+                MirrorOperation.Message(sequence: sequence, wallExpiry: wallExpiry, flags: flags, size: count)
+                    .encode(into: &bytes)
+                bytes += UnsafeRawBufferPointer(start: memory + MessageRecord.memoryBytes, count: count)
+                hasBegunChunked = shape.isChunked
+            }
+            guard shape.isChunked else { break }
+            // One chunk fills about one frame.
+            guard let chunk = node.store.bodies.chunkMemory(nextChunk, of: record, shape, ready: { _ in ready() })
+            else {
+                isFetchingChunk = true
+                return false
+            }
+            begin(.chunk)
+            let count = MessageRecord.chunkBytes(nextChunk, of: shape.bodyBytes)
+            bytes.appendNumber(UInt32(count))
+            bytes += UnsafeRawBufferPointer(start: node.store.memory.bytes(of: chunk), count: count)
+            nextChunk += 1
+            guard nextChunk == shape.chunkCount else { return false }
+            nextChunk = 0
+            hasBegunChunked = false
+        }
+        if case .message(let record, _, _, _) = item.content { node.store.release(record) }
+        return true
+    }
+
+    /// The missing chunk has been read back.
+    func chunkIsThere() { isFetchingChunk = false }
+
+    /// The mirror has gone: nothing more is sent.
+    func end(in node: Node) {
+        while let item = items.popFirst() {
+            if case .message(let record, _, _, _) = item.content { node.store.release(record) }
+        }
+        waitingBytes = 0
+        underWay.removeAll()
+        underWayBytes = 0
+    }
+}

@@ -1,0 +1,350 @@
+internal import WarrenAMQP
+internal import WarrenRaft
+
+/// The mirrored queues that a node leads or mirrors, and the metadata changes that it requests when nodes come and go.
+final class Mirrors {
+    /// A frame from a leader that refers to metadata which this node has not applied yet.
+    private struct Waiting {
+        let peer: UInt32
+        let kind: ClusterFrame.Kind
+        let payload: [UInt8]
+    }
+
+    /// Unowned: the node outlives everything it owns.
+    unowned(unsafe) let node: Node
+    unowned(unsafe) let member: ClusterMember
+    private var lastSession: UInt64
+    /// When to review the mirrors of all queues; nil while nothing need change.
+    private var reviewAt: UInt64?
+    /// The requested changes and when they were requested, so that they are not repeated at once.
+    private var asked: [MirrorChange: UInt64] = [:]
+    /// From when each other node counts as down if it is not up.
+    private var downFrom: [UInt32: UInt64]
+    /// Other nodes that were stopped cleanly, with their incarnations.
+    private var stopped: [QueueHome] = []
+    private var sending: [MirrorLeader] = []
+    private var acknowledging: [Mirror] = []
+    private var waiting: [UInt64: [Waiting]] = [:]
+    private var mayFeed = false
+    private var seenIndex: UInt64 = 0
+    /// A pass of `disownDeliveries` is under way, and another one must follow.
+    private var isDisowning = false
+    private var mustDisownAgain = false
+    /// How many queues each node leads or mirrors, and will once they are placed. Counted at most once a tick, when a
+    /// queue needs another mirror.
+    private var load: [UInt32: Int]?
+    /// Whether the queues have been restored from the journal.
+    private(set) var isRestored = false
+
+    init(node: Node, member: ClusterMember) {
+        self.node = node
+        self.member = member
+        lastSession = member.configuration.incarnation << 32
+        let grace = node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000
+        downFrom = Dictionary(uniqueKeysWithValues: member.configuration.peers.map { ($0, grace) })
+    }
+
+    /// A session number that this node has never used, not even before a restart.
+    func newSessionNumber() -> UInt64 {
+        lastSession += 1
+        return lastSession
+    }
+
+    // MARK: Nodes
+
+    /// Whether a node counts as down. After this node's start, the others get time to connect.
+    func isDown(_ peer: UInt32, at time: UInt64) -> Bool { !member.isUp(peer) && (downFrom[peer] ?? 0) <= time }
+
+    /// A node with its current incarnation, if it is up.
+    func upHome(_ node: UInt32) -> QueueHome? {
+        node == member.configuration.node ? member.home : member.upHomes.first { $0.node == node }
+    }
+
+    /// A node was stopped cleanly and is about to go down.
+    func stopping(_ home: QueueHome) { stopped.append(home) }
+
+    func peerUp(_ peer: UInt32) {
+        stopped.removeAll { $0.node == peer }
+        for queue in mirroredQueues {
+            queue.mirrorLeader?.peerUp(peer)
+            if queue.home?.node == peer { queue.reattachConsumers() }
+        }
+        review()
+    }
+
+    func peerDown(_ peer: UInt32) {
+        downFrom[peer] = node.now.nanoseconds
+        for id in waiting.keys.sorted() {
+            waiting[id]?.removeAll { $0.peer == peer }
+            if waiting[id]?.isEmpty == true { waiting[id] = nil }
+        }
+        for queue in mirroredQueues {
+            queue.mirrorLeader?.peerDown(peer)
+            queue.mirror?.peerDown(peer)
+        }
+        review()
+    }
+
+    private var mirroredQueues: [Queue] {
+        node.topology.queues.slots.compactMap { $0 }.filter { $0.mirroring != nil }
+    }
+
+    /// The queues have been restored from the journal, or the node reaches a majority again.
+    func caughtUp() {
+        if !isRestored {
+            isRestored = true
+            mayFeed = true
+            for queue in mirroredQueues { queue.beginMirroring() }
+        }
+        review()
+    }
+
+    // MARK: Frames
+
+    func receive(_ frame: ClusterFrame, from peer: UInt32) throws(ClusterFrame.Failure) {
+        guard let header = MirrorHeader(frame.payload) else { throw .malformed }
+        switch frame.kind {
+        case .mirrorBegin, .mirrorOperations:
+            guard isRestored, waiting[frame.group] == nil, node.topology.index >= header.index else {
+                waiting[frame.group, default: []].append(
+                    Waiting(peer: peer, kind: frame.kind, payload: Array(frame.payload)))
+                return
+            }
+            try give(frame.kind, frame.group, frame.payload, header, from: peer)
+        case .mirrorRefused:
+            guard let leader = node.queue(id: frame.group)?.mirrorLeader, header.epoch > leader.epoch else { return }
+            leader.superseded()
+        default:
+            guard let leader = node.queue(id: frame.group)?.mirrorLeader, leader.epoch == header.epoch else { return }
+            try leader.receive(frame, header, from: peer)
+        }
+    }
+
+    /// Hands a leader's frame to the mirror.
+    private func give(
+        _ kind: ClusterFrame.Kind, _ id: UInt64, _ payload: UnsafeRawBufferPointer, _ header: MirrorHeader,
+        from peer: UInt32
+    ) throws(ClusterFrame.Failure) {
+        // The queue has been deleted meanwhile.
+        guard let queue = node.queue(id: id), let mirroring = queue.mirroring else { return }
+        guard header.epoch >= mirroring.epoch else {
+            member.write(.mirrorRefused, id, to: peer) {
+                MirrorHeader(epoch: mirroring.epoch, session: header.session, index: mirroring.index).encode(into: &$0)
+            }
+            return
+        }
+        // The metadata here knows this epoch, and only the leader that it names is obeyed.
+        guard header.epoch == mirroring.epoch, mirroring.leader.node == peer, let mirror = queue.mirror else {
+            return
+        }
+        try mirror.receive(kind, header, payload.dropFirst(MirrorHeader.byteCount), from: peer)
+    }
+
+    private func feed() {
+        mayFeed = false
+        for id in waiting.keys.sorted() {
+            var frames = waiting.removeValue(forKey: id) ?? []
+            while let next = frames.first {
+                let isTaken = next.payload.withUnsafeBytes { payload in
+                    // The header was readable when the frame came.
+                    guard let header = MirrorHeader(payload), node.topology.index >= header.index else { return false }
+                    do throws(ClusterFrame.Failure) {
+                        try give(next.kind, id, payload, header, from: next.peer)
+                    } catch {
+                        member.linkReset(next.peer)
+                    }
+                    return true
+                }
+                guard isTaken else { break }
+                frames.removeFirst()
+            }
+            if !frames.isEmpty { waiting[id] = frames }
+        }
+    }
+
+    /// A waiting frame may be usable now.
+    func noteFeeding() { mayFeed = true }
+
+    func noteSending(_ leader: MirrorLeader) { sending.append(leader) }
+    func noteAcknowledging(_ mirror: Mirror) { acknowledging.append(mirror) }
+
+    /// Whether there is more to send in the next tick.
+    var isBusy: Bool { !sending.isEmpty }
+
+    /// Called at the end of a tick: sends acknowledgements and operations.
+    func send() {
+        let mirrors = acknowledging
+        acknowledging.removeAll(keepingCapacity: true)
+        for mirror in mirrors { mirror.sendAcknowledgement() }
+        let leaders = sending
+        sending.removeAll(keepingCapacity: true)
+        for leader in leaders { leader.send() }
+        if node.isMirrorBehind {
+            guard !mirroredQueues.contains(where: { ($0.mirrorLeader?.backlog ?? 0) > Limits.mirrorBacklogBytes / 2 })
+            else {
+                return
+            }
+            node.isMirrorBehind = false
+            node.store.resumeWriters()
+            if !node.alarms.isShort { node.resumeReading() }
+        } else {
+            node.isMirrorBehind = leaders.contains { $0.backlog > Limits.mirrorBacklogBytes }
+        }
+    }
+
+    /// This node stops: waits for no mirror any more that has been sent everything.
+    func nodeStops() { for queue in mirroredQueues { queue.mirrorLeader?.nodeStops() } }
+
+    // MARK: Deliveries
+
+    /// Marks for good the deliveries that clients hold from earlier terms of this node as a queue's leader. Until then
+    /// their flag tells them only from those of the next term; see `QueueEntry.oddTerm`.
+    func disownDeliveries() {
+        guard !isDisowning else { return mustDisownAgain = true }
+        isDisowning = true
+        node.visitUnacked(
+            { _, entry, queue, _, _ in
+                !entry.isRelayed && queue.isStale(entry) ? entry.disowned : nil
+            },
+            finished: { [self] _ in
+                isDisowning = false
+                guard mustDisownAgain else { return }
+                mustDisownAgain = false
+                disownDeliveries()
+            })
+    }
+
+    // MARK: Placement
+
+    /// Reviews the mirrors of all queues in the next tick.
+    func review() { reviewAt = 0 }
+
+    /// When a tick is due even if nothing happens.
+    var nextDeadline: UInt64? { member.isServing ? reviewAt : nil }
+
+    func advance() {
+        load = nil
+        if mayFeed || seenIndex != node.topology.index, isRestored {
+            seenIndex = node.topology.index
+            feed()
+        }
+        guard member.isServing, let due = reviewAt, due <= node.now.nanoseconds else { return }
+        reviewAt = nil
+        let time = node.now.nanoseconds
+        var changes: [MirrorChange] = []
+        var isUnsettled = false
+        let mayPromote = member.metadata.replica.isLeader
+        for queue in node.topology.queues.slots {
+            guard let queue, queue.mayBeMirrored else { continue }
+            if let leader = queue.mirrorLeader {
+                changes += leader.wanted(at: time)
+                if leader.isUnsettled { isUnsettled = true }
+            } else if queue.isLocal {
+                changes += begun(queue)
+            } else if let mirroring = queue.mirroring, mirroring.isMirrored, !member.isUp(mirroring.leader.node) {
+                // Only the leader of the metadata promotes a mirror. This node goes on looking, because it may become
+                // that leader.
+                isUnsettled = true
+                if mayPromote, isDown(mirroring.leader.node, at: time),
+                    let next = successor(in: mirroring, of: queue), member.metadata.applied.hasStarted(next)
+                {
+                    changes.append(MirrorChange(queue: queue.id, epoch: mirroring.epoch, kind: .promoted(next)))
+                }
+            }
+        }
+        ask(changes, at: time)
+        if isUnsettled || !changes.isEmpty { reviewAt = reviewAt ?? time + Limits.mirrorReviewNanoseconds }
+    }
+
+    private func ask(_ changes: [MirrorChange], at time: UInt64) {
+        // Requests that are no longer wanted are forgotten.
+        var kept: [MirrorChange: UInt64] = [:]
+        var fresh: [MirrorChange] = []
+        for change in changes {
+            if let before = asked[change], before + Limits.mirrorRetryNanoseconds > time {
+                kept[change] = before
+            } else {
+                kept[change] = time
+                fresh.append(change)
+            }
+        }
+        asked = kept
+        for start in stride(from: 0, to: fresh.count, by: Limits.mirrorChanges) {
+            member.metadata.propose(mirrors: Array(fresh[start..<min(fresh.count, start + Limits.mirrorChanges)]))
+        }
+    }
+
+    /// The changes that give a queue its first mirrors, if its policy wants any.
+    private func begun(_ queue: Queue) -> [MirrorChange] {
+        guard queue.mirrorPolicy != nil, let mirroring = queue.mirroring ?? queue.initialMirroring else { return [] }
+        return placement(of: queue, mirroring).compactMap(upHome).map {
+            MirrorChange(queue: queue.id, epoch: mirroring.epoch, kind: .added($0))
+        }
+    }
+
+    /// The next leader of a queue whose leader is down: the oldest mirror in sync that is up, preferably one that has
+    /// not restarted since it was in sync. If there is none and the policy allows it, a mirror that is not in sync.
+    func successor(in mirroring: QueueMirroring, of queue: Queue) -> QueueHome? {
+        let up = mirroring.inSync.compactMap { home in upHome(home.node).map { (home, $0) } }
+        if let same = up.first(where: { $0.0 == $0.1 }) { return same.1 }
+        if let started = up.first { return started.1 }
+        let isStopped = stopped.contains(mirroring.leader)
+        guard let policy = queue.mirrorPolicy,
+            isStopped ? policy.promotesUnsynchronisedOnShutdown : policy.promotesUnsynchronised
+        else { return nil }
+        return mirroring.unsynchronised.lazy.compactMap { self.upHome($0.node) }.first
+    }
+
+    /// If the policy names the nodes and the leader is none of them, a mirror in sync on a named node becomes the
+    /// leader (RabbitMQ, "Classic Queue Mirroring": "Nodes" policy and migrating leaders).
+    func better(than leader: UInt32, of queue: Queue, _ mirroring: QueueMirroring) -> QueueHome? {
+        guard case .nodes(let names)? = queue.mirrorPolicy?.mode, !names.contains(node.nodeName(leader)),
+            let mirror = mirroring.inSync.first(where: { names.contains(node.nodeName($0.node)) }),
+            let next = upHome(mirror.node), member.metadata.applied.hasStarted(next)
+        else { return nil }
+        return next
+    }
+
+    /// The nodes that should mirror a queue by its policy. Present mirrors are kept where the policy allows it.
+    func placement(of queue: Queue, _ mirroring: QueueMirroring) -> [UInt32] {
+        guard let policy = queue.mirrorPolicy else { return [] }
+        return placement(policy, leader: mirroring.leader.node, known: mirroring.mirrors.map(\.node))
+    }
+
+    /// The first mirrors of a new queue: nodes that are up.
+    func beginning(_ settings: QueueDefinition, _ name: String, in host: String) -> [QueueHome] {
+        guard !settings.isQuorum, settings.exclusiveOwner == nil, let home = settings.home,
+            let policy = node.mirrorPolicy(ofQueue: name, in: host)
+        else { return [] }
+        return placement(policy, leader: home.node, known: []).compactMap(upHome)
+    }
+
+    private func placement(_ policy: MirrorPolicy, leader: UInt32, known: [UInt32]) -> [UInt32] {
+        let names = member.configuration.names
+        let others = (1...UInt32(names.count)).filter { $0 != leader }
+        switch policy.mode {
+        case .all: return others
+        case .nodes(let listed): return others.filter { listed.contains(names[Int($0) - 1]) }
+        case .exactly(let count):
+            let kept = Array(known.prefix(max(0, count - 1)))
+            let missing = max(0, count - 1 - kept.count)
+            guard missing > 0 else { return kept }
+            var load = self.load ?? countLoad()
+            let further = others.filter { !known.contains($0) && member.isUp($0) }
+                .sorted { (load[$0] ?? 0, $0) < (load[$1] ?? 0, $1) }.prefix(missing)
+            for node in further { load[node, default: 0] += 1 }
+            self.load = load
+            return kept + further
+        }
+    }
+
+    private func countLoad() -> [UInt32: Int] {
+        var load: [UInt32: Int] = [:]
+        for queue in node.topology.queues.slots {
+            guard let queue else { continue }
+            if let home = queue.home { load[home.node, default: 0] += 1 }
+            for mirror in queue.mirroring?.mirrors ?? [] { load[mirror.node, default: 0] += 1 }
+        }
+        return load
+    }
+}

@@ -1,0 +1,92 @@
+internal import WarrenAMQP
+internal import WarrenManagementModel
+
+/// Applies changes of mirrored queues from the metadata.
+extension Node {
+    /// Applies a change of a queue's leader or mirrors.
+    func apply(_ change: MirrorChange, at index: UInt64) {
+        guard let queue = queue(id: change.queue), queue.mayBeMirrored,
+            var mirroring = queue.mirroring ?? queue.initialMirroring, mirroring.epoch == change.epoch,
+            mirroring.apply(
+                change.kind, at: index, mayLoseMessages: queue.mirrorPolicy?.mayLoseMessages == true)
+        else { return }
+        queue.mirroringChanged(to: mirroring)
+    }
+
+    /// A node has restarted: it no longer counts as a mirror of queues that it has lost, and may lose their lead. To be
+    /// called before the node's transient queues are deleted.
+    ///
+    /// - Parameter up: The other nodes that were up at that time.
+    func mirrorsStarted(on started: QueueHome, up: [QueueHome], hasLostData: Bool, at index: UInt64) {
+        for queue in queuesByAge {
+            guard let mirroring = queue.mirroring,
+                let after = mirroring.afterStart(
+                    of: started, isDurable: queue.isDurable, hasLostData: hasLostData, up: up, at: index)
+            else { continue }
+            queue.mirroringChanged(to: after)
+        }
+        // The node's mirrors may lead from now on.
+        cluster?.mirrors.review()
+    }
+
+    /// A node has gone down: transient queues that it led get a mirror as the leader.
+    func mirrorsEnded(on home: QueueHome, at index: UInt64) {
+        for queue in queuesByAge where !queue.isDurable {
+            guard let mirroring = queue.mirroring, mirroring.leader.node == home.node,
+                mirroring.leader.incarnation <= home.incarnation, let after = mirroring.succeeded(at: index)
+            else { continue }
+            queue.mirroringChanged(to: after)
+        }
+    }
+
+    /// A queue has been declared, with mirrors or without.
+    func beginMirrors(of queue: Queue) {
+        guard let cluster, queue.mayBeMirrored else { return }
+        if let home = queue.settings.home, !queue.settings.mirrors.isEmpty {
+            queue.mirroringChanged(
+                to: QueueMirroring(leader: home, index: queue.id, inSync: queue.settings.mirrors))
+        }
+        if queue.mirrorPolicy != nil { cluster.mirrors.review() }
+    }
+
+    /// The leaders and mirrors of all mirrored queues, by queue id.
+    var allMirrorings: [(queue: UInt64, mirroring: QueueMirroring)] {
+        queuesByAge.compactMap { queue in queue.mirroring.map { (queue.id, $0) } }
+    }
+
+    private var queuesByAge: [Queue] {
+        topology.queues.slots.compactMap { $0 }.sorted { $0.id < $1.id }
+    }
+
+    /// Puts a promotion on the timeline.
+    func recordPromotion(of queue: Queue, wasInSync: Bool, requeued: Int) {
+        guard let recorder, isServing else { return }
+        let kept = wasInSync ? "" : "it was not in sync: messages may be lost; "
+        recorder.note(
+            ClusterTimeline.Event(
+                at: now.milliseconds, kind: .promoted, node: configuration.name, vhost: queue.virtualHost.name,
+                queue: queue.name, term: Int(clamping: queue.mirroring?.epoch ?? 0),
+                text: "\(kept)\(requeued) unacked requeued"))
+    }
+
+    /// Puts on the timeline which mirrors of a queue led here have gone, and which are in sync again.
+    func recordMirrors(of queue: Queue, _ old: QueueMirroring, _ new: QueueMirroring) {
+        guard let recorder, let cluster, isServing else { return }
+        func note(_ kind: ClusterTimeline.Event.Kind, _ home: QueueHome) {
+            recorder.note(
+                ClusterTimeline.Event(
+                    at: now.milliseconds, kind: kind, node: nodeName(home.node), vhost: queue.virtualHost.name,
+                    queue: queue.name, term: Int(clamping: new.epoch)))
+        }
+        // A mirror that a policy removes is still up.
+        for home in old.inSync where !new.isMirror(home.node) && !cluster.isUp(home.node) { note(.mirrorLost, home) }
+        for home in new.inSync where !old.isInSync(home.node) { note(.caughtUp, home) }
+    }
+
+    // MARK: Waiting
+
+    /// The leaders of mirrored queues whose mirrors must have a publish before it is confirmed.
+    func mirrorsAwaited(_ queues: [Queue]) -> [MirrorLeader] {
+        queues.compactMap { $0.mirrorLeader?.mustWait == true ? $0.mirrorLeader : nil }
+    }
+}

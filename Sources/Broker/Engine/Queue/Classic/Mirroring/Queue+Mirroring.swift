@@ -1,0 +1,197 @@
+internal import WarrenAMQP
+internal import WarrenJournal
+
+/// Mirrored queues on this node: what happens when the metadata changes a queue's leader or mirrors.
+extension Queue {
+    /// Whether a policy may give the queue mirrors. An exclusive queue stays on its connection's node, and a quorum
+    /// queue has members of its own (RabbitMQ, "Classic Queue Mirroring").
+    var mayBeMirrored: Bool { !settings.isQuorum && settings.exclusiveOwner == nil && !isDeleted }
+
+    /// The mirroring of a queue that has never had mirrors: its home leads alone.
+    var initialMirroring: QueueMirroring? { settings.home.map { QueueMirroring(leader: $0, index: id) } }
+
+    /// Where its contents live.
+    var home: QueueHome? { mirroring?.leader ?? settings.home }
+
+    /// Set if this node leads the queue and it has mirrors.
+    @inline(__always)
+    var mirrorLeader: MirrorLeader? { classic?.mirrorLeader }
+    /// Set if this node mirrors the queue.
+    var mirror: Mirror? { stored?.mirror }
+
+    private var mirrorsOfNode: Mirrors? { node.cluster?.mirrors }
+
+    // MARK: Leader and mirrors
+
+    /// The metadata has changed the queue's leader or mirrors.
+    func mirroringChanged(to new: QueueMirroring) {
+        let old = mirroring
+        guard old != new else { return }
+        mirroring = new
+        defer { mirrorsOfNode?.review() }
+        guard let mirrors = mirrorsOfNode, mirrors.isRestored else { return switchLeader(to: new.leader.node) }
+        switch (classic, new.leader.node == node.number) {
+        case (let classic?, false): standDown(classic, for: new.leader.node, in: mirrors)
+        case (nil, true): becomeLeader(from: old)
+        case (let classic?, true) where old?.epoch != new.epoch:
+            classic.endLeading(isDone: false)
+            // Another node may have led in between.
+            classic.markAll()
+            beginMirroring()
+        case (let classic?, true):
+            if let old { node.recordMirrors(of: self, old, new) }
+            lead(classic, in: mirrors)
+        case (nil, false):
+            if old?.leader.node != new.leader.node { switchLeader(to: new.leader.node) }
+            follow(in: mirrors)
+            if old?.leader != new.leader { reattachConsumers() }
+        }
+    }
+
+    /// Starts to lead or to mirror the queue, as the metadata says.
+    func beginMirroring() {
+        guard let mirroring, let mirrors = mirrorsOfNode else { return }
+        guard let classic else { return follow(in: mirrors) }
+        // Arrivals of this epoch are higher than any before.
+        classic.hasSeen(mirroring.arrivalFloor)
+        lead(classic, in: mirrors)
+    }
+
+    private func lead(_ classic: ClassicQueue, in mirrors: Mirrors) {
+        guard let mirroring else { return }
+        if let known = classic.mirrorLeader {
+            known.mirroringChanged()
+            guard !mirroring.isMirrored else { return }
+            classic.endLeading(isDone: true)
+            node.topology.invalidateRoutes()
+        } else if mirroring.isMirrored {
+            classic.mirrorLeader = MirrorLeader(classic, mirroring, in: mirrors)
+            classic.mirrorLeader?.mirroringChanged()
+            node.topology.invalidateRoutes()
+        }
+    }
+
+    private func follow(in mirrors: Mirrors) {
+        if mirroring?.isMirror(node.number) == true {
+            if let copy = storedOrNew(), copy.mirror == nil { copy.mirror = Mirror(copy, in: mirrors) }
+            mirrors.noteFeeding()
+        } else if let copy = stored, let mirror = copy.mirror.take() {
+            mirror.end()
+            copy.discardReady()
+        }
+    }
+
+    /// This node no longer leads the queue. It discards its messages: only the new leader's contents count.
+    private func standDown(_ classic: ClassicQueue, for leader: UInt32, in mirrors: Mirrors) {
+        classic.endLeading(isDone: false)
+        if unackedCount > 0 { mirrors.disownDeliveries() }
+        relayedUnacked += unackedCount
+        (unackedCount, unackedBytes, unackedPersistentBytes) = (0, 0, 0)
+        termFlag ^= QueueEntry.oddTerm
+        classic.discardReady()
+        classic.dropRejected()
+        classic.rotation.removeAll()
+        switchLeader(to: leader)
+        // Consumers of other nodes' clients are cancelled, and their nodes take them to the new leader. Consumers of
+        // this node's clients are taken there below.
+        for consumer in subscribed where consumer.channel.connection.isRelay {
+            consumer.channel.queueDeleted(under: consumer)
+            node.noteDirty(consumer.channel.connection)
+        }
+        follow(in: mirrors)
+        reattachConsumers()
+    }
+
+    /// This mirror is promoted to leader. It delivers its copy, with the messages that clients of the old leader held.
+    private func becomeLeader(from old: QueueMirroring?) {
+        guard let copy = storedOrNew() else { return }
+        copy.mirror.take()?.end()
+        switchLeader(to: node.number)
+        copy.markAll()
+        let requeued = copy.readyCount(through: copy.deliveredUpTo)
+        copy.hasExpiring = copy.readyCount > 0
+        copy.reading.checkedUpTo = 0
+        node.recordPromotion(of: self, wasInSync: old?.isInSync(node.number) ?? false, requeued: requeued)
+        beginMirroring()
+        for consumer in subscribed {
+            consumer.channel.detach(consumer, exceptFrom: nil)
+            resume(consumer)
+        }
+        copy.noteLength()
+        if copy.hasExpiring { copy.expiryIsDue() }
+        // Only the old leader knew when the queue was last used: count from now.
+        copy.touch()
+        copy.resumeDeliveries()
+    }
+
+    /// The queue is deleted.
+    func endMirroring() {
+        stored?.endLeading(isDone: true)
+        stored?.mirror.take()?.end()
+        let waiting = deletionsAwaited
+        deletionsAwaited = []
+        for (origin, answer) in waiting { node.answer(origin, answer) }
+    }
+
+    /// Whether a delivery is from an earlier term of this node as the leader. Settling it has no effect: the message is
+    /// in the current leader's contents.
+    @inline(__always)
+    func isStale(_ entry: QueueEntry) -> Bool {
+        mirroring != nil && !isDeleted && (!isLocal || entry.flags & QueueEntry.oddTerm != termFlag)
+    }
+
+    // MARK: Consumers
+
+    /// Whether a consumer goes on at the next leader when the queue's leader fails.
+    func keeps(_ consumer: Consumer) -> Bool {
+        guard !isDeleted, mirroring?.isMirrored == true else { return false }
+        // RabbitMQ, "Classic Queue Mirroring": cancellation of consumers.
+        if case .boolean(true)? = consumer.arguments[ConsumerArguments.cancelOnFailover] { return false }
+        return true
+    }
+
+    /// A leader has accepted a consumer. If the leader has changed meanwhile, takes the consumer to the current one.
+    /// Another node does that for its own clients.
+    func accepted(_ consumer: Consumer) {
+        guard !consumer.channel.connection.isRelay, let relayed, keeps(consumer) else {
+            return
+        }
+        consumer.channel.detach(consumer, exceptFrom: relayed.home)
+        relayed.attach(consumer)
+    }
+
+    /// Takes the consumers of this node's clients to the current leader, and the requests that wait for it.
+    func reattachConsumers() {
+        guard let relayed else { return }
+        for consumer in subscribed where !consumer.channel.connection.isRelay {
+            consumer.channel.detach(consumer, exceptFrom: relayed.home)
+            if keeps(consumer) {
+                relayed.attach(consumer)
+            } else {
+                consumer.channel.queueDeleted(under: consumer)
+                node.noteDirty(consumer.channel.connection)
+            }
+        }
+        retryPostponed()
+    }
+}
+
+extension ClassicQueue {
+    /// See `MirrorLeader.end`.
+    fileprivate func endLeading(isDone: Bool) {
+        mirrorLeader?.end(isDone: isDone)
+        mirrorLeader = nil
+    }
+}
+
+extension Channel {
+    /// Cancels a consumer on all nodes but the queue's current home.
+    func detach(_ consumer: Consumer, exceptFrom home: UInt32?) {
+        for relay in connection.sortedRelays where relay.home != home {
+            guard let inner = relay.known(reference), inner.consumers[consumer.tag] === consumer else { continue }
+            inner.consumers[consumer.tag] = nil
+            inner.leaving[consumer.tag] = consumer
+            relay.send(BasicCancel(consumerTag: consumer.tag), on: inner)
+        }
+    }
+}

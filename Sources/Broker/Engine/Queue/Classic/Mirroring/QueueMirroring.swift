@@ -1,0 +1,239 @@
+internal import WarrenAMQP
+
+/// The leader and the mirrors of a mirrored queue, as the metadata has them (RabbitMQ, "Classic Queue Mirroring").
+///
+/// Only the leader serves clients. It confirms a message only when all mirrors in sync have it, so each of them can
+/// become the leader without losing a confirmed message. Every change of the leader raises the epoch, and frames of an
+/// older epoch are refused.
+struct QueueMirroring: Hashable, Sendable {
+    /// The leader's node and incarnation.
+    var leader: QueueHome
+    /// Raised with every new leader, even if the same node leads again after a restart.
+    var epoch: UInt64
+    /// The metadata index at which this epoch began.
+    var index: UInt64
+    /// The mirrors that have all confirmed messages, oldest first, without the leader.
+    var inSync: [QueueHome] = []
+    /// The mirrors that lack messages, oldest first.
+    var unsynchronised: [JoiningMirror] = []
+
+    /// Number of low bits in an arrival that count messages; the bits above are the epoch. So two messages of a queue
+    /// never have the same sequence, even under different leaders.
+    static let epochShift: UInt64 = 40
+
+    /// The first epoch of a queue.
+    init(leader: QueueHome, index: UInt64, inSync: [QueueHome] = []) {
+        self.leader = leader
+        epoch = 1
+        self.index = index
+        self.inSync = inSync.filter { $0.node != leader.node }
+    }
+
+    /// Whether the queue has any mirrors.
+    var isMirrored: Bool { !inSync.isEmpty || !unsynchronised.isEmpty }
+
+    /// All mirrors, those in sync first.
+    var mirrors: [QueueHome] { inSync + unsynchronised.map(\.home) }
+
+    func isMirror(_ node: UInt32) -> Bool { mirrors.contains { $0.node == node } }
+    func isInSync(_ node: UInt32) -> Bool { inSync.contains { $0.node == node } }
+
+    /// The arrivals of this epoch are higher than this. An arrival has room for 16,383 epochs; later leaders count on from
+    /// the last arrival that they know.
+    var arrivalFloor: UInt64 { min(epoch, QueueEntry.arrival(of: .max) >> Self.epochShift) << Self.epochShift }
+
+    // MARK: Changes
+
+    /// Applies a requested change if it is still possible; returns whether it was.
+    mutating func apply(_ change: MirrorChange.Kind, at index: UInt64, mayLoseMessages: Bool) -> Bool {
+        switch change {
+        case .added(let home):
+            guard home.node != leader.node, !isMirror(home.node) else { return false }
+            unsynchronised.append(JoiningMirror(home: home, index: index))
+        case .synchronised(let mirror):
+            guard let place = unsynchronised.firstIndex(of: mirror) else { return false }
+            inSync.append(unsynchronised.remove(at: place).home)
+        case .lost(let node):
+            guard isMirror(node) else { return false }
+            forget(node)
+        case .promoted(let home):
+            if !isInSync(home.node) {
+                guard mayLoseMessages, isMirror(home.node) else { return false }
+                // The other mirrors may have messages that the new leader lacks, or lack some that it has.
+                inSync = []
+            }
+            lead(home, at: index)
+        }
+        return true
+    }
+
+    /// A node has restarted, and may have lost messages. If it led the queue, the oldest mirror in sync that was up
+    /// then becomes the leader, because it also has the transient messages; the restarted node becomes an empty mirror
+    /// (RabbitMQ, "Classic Queue Mirroring": the leader's process has died). Without such a mirror, the node leads
+    /// again with the messages on its disk. If the disk has lost some, it does so only if there is no other mirror in
+    /// sync. Nil if no node has the queue any more.
+    func afterStart(
+        of started: QueueHome, isDurable: Bool, hasLostData: Bool, up: [QueueHome], at index: UInt64
+    ) -> QueueMirroring? {
+        func isEarlier(_ home: QueueHome) -> Bool {
+            home.node == started.node && home.incarnation < started.incarnation
+        }
+        var after = self
+        after.unsynchronised.removeAll { isEarlier($0.home) }
+        if !isDurable || hasLostData { after.inSync.removeAll(where: isEarlier) }
+        guard isEarlier(leader) else { return after }
+        var mirror = after.inSync.first(where: up.contains)
+        if mirror == nil, !isDurable || hasLostData, let eldest = after.inSync.first {
+            // The mirror may have restarted too: it still has the messages on its disk.
+            mirror = isDurable ? up.first { $0.node == eldest.node } ?? eldest : eldest
+        }
+        guard let next = mirror ?? (isDurable ? started : nil) else { return nil }
+        after.lead(next, at: index)
+        if next.node != started.node { after.unsynchronised.append(JoiningMirror(home: started, index: index)) }
+        return after
+    }
+
+    /// The leader is gone for good: the oldest mirror in sync becomes the leader. Nil if there is none.
+    func succeeded(at index: UInt64) -> QueueMirroring? {
+        guard let next = inSync.first else { return nil }
+        var after = self
+        after.lead(next, at: index)
+        return after
+    }
+
+    private mutating func lead(_ home: QueueHome, at index: UInt64) {
+        forget(home.node)
+        leader = home
+        epoch += 1
+        self.index = index
+    }
+
+    private mutating func forget(_ node: UInt32) {
+        inSync.removeAll { $0.node == node }
+        unsynchronised.removeAll { $0.node == node }
+    }
+}
+
+/// A mirror that lacks messages. If a node is lost and joins again, the index tells the two mirrors apart, so that a
+/// late change for the first one does not apply to the second.
+struct JoiningMirror: Hashable, Sendable {
+    let home: QueueHome
+    /// The metadata index at which it joined.
+    let index: UInt64
+
+    var node: UInt32 { home.node }
+}
+
+/// A change of a mirrored queue's leader or mirrors, applied only in the epoch that it was made for.
+struct MirrorChange: Hashable, Sendable {
+    /// The kinds of changes.
+    enum Kind: Hashable, Sendable {
+        /// A node becomes a mirror, with an empty copy.
+        case added(QueueHome)
+        /// A mirror has all messages.
+        case synchronised(JoiningMirror)
+        /// A node is no mirror any more.
+        case lost(UInt32)
+        /// A mirror becomes the leader. One that is not in sync may do so only if the policy allows it.
+        case promoted(QueueHome)
+    }
+
+    let queue: UInt64
+    let epoch: UInt64
+    let kind: Kind
+}
+
+// MARK: Bytes
+
+extension QueueHome {
+    func encode(into writer: inout WireWriter) {
+        writer.write(node)
+        writer.write(incarnation)
+    }
+
+    init(from reader: inout WireReader) throws(WireError) {
+        let node = try reader.readUInt32()
+        self.init(node: node, incarnation: try reader.readUInt64())
+    }
+
+    static func encode(_ homes: [QueueHome], into writer: inout WireWriter) {
+        writer.write(UInt8(clamping: homes.count))
+        for home in homes { home.encode(into: &writer) }
+    }
+
+    static func list(from reader: inout WireReader) throws(WireError) -> [QueueHome] {
+        var homes: [QueueHome] = []
+        for _ in 0..<(try reader.readUInt8()) { homes.append(try QueueHome(from: &reader)) }
+        // No node twice.
+        guard Set(homes.map(\.node)).count == homes.count else { throw .malformed }
+        return homes
+    }
+}
+
+extension QueueMirroring {
+    /// Sizes are in octets; a `QueueHome` has 12.
+    ///
+    ///     head             epoch 8 | index 8 | leader 12
+    ///     in sync          count 1 | each home 12
+    ///     unsynchronised   count 1 | each home 12 | each index at which the mirror joined 8
+    func encode(into writer: inout WireWriter) {
+        writer.write(epoch)
+        writer.write(index)
+        leader.encode(into: &writer)
+        QueueHome.encode(inSync, into: &writer)
+        QueueHome.encode(unsynchronised.map(\.home), into: &writer)
+        for mirror in unsynchronised { writer.write(mirror.index) }
+    }
+
+    init(from reader: inout WireReader) throws(WireError) {
+        epoch = try reader.readUInt64()
+        index = try reader.readUInt64()
+        leader = try QueueHome(from: &reader)
+        inSync = try QueueHome.list(from: &reader)
+        for home in try QueueHome.list(from: &reader) {
+            unsynchronised.append(JoiningMirror(home: home, index: try reader.readUInt64()))
+        }
+        // A higher epoch would not fit into a sequence.
+        guard epoch >> 22 == 0 else { throw .malformed }
+    }
+}
+
+extension MirrorChange {
+    /// The fields:
+    ///
+    ///     0   queue's id       8 octets
+    ///     8   epoch            8 octets
+    ///     16  kind             1 octet
+    ///     17  node             4 octets
+    ///     21  incarnation      8 octets
+    ///     29  index            8 octets   at which the node joined, or 0
+    func encode(into writer: inout WireWriter) {
+        writer.write(queue)
+        writer.write(epoch)
+        let (code, home, index): (UInt8, QueueHome, UInt64) =
+            switch kind {
+            case .added(let home): (1, home, 0)
+            case .synchronised(let mirror): (2, mirror.home, mirror.index)
+            case .lost(let node): (3, QueueHome(node: node, incarnation: 0), 0)
+            case .promoted(let home): (4, home, 0)
+            }
+        writer.write(code)
+        home.encode(into: &writer)
+        writer.write(index)
+    }
+
+    init(from reader: inout WireReader) throws(WireError) {
+        queue = try reader.readUInt64()
+        epoch = try reader.readUInt64()
+        let code = try reader.readUInt8()
+        let home = try QueueHome(from: &reader)
+        let index = try reader.readUInt64()
+        switch code {
+        case 1: kind = .added(home)
+        case 2: kind = .synchronised(JoiningMirror(home: home, index: index))
+        case 3: kind = .lost(home.node)
+        case 4: kind = .promoted(home)
+        default: throw .malformed
+        }
+    }
+}

@@ -1,0 +1,179 @@
+internal import WarrenAMQP
+
+/// Why a message left a queue without an acknowledgement (RabbitMQ, "Dead Letter Exchanges").
+enum DeathReason: String {
+    /// A client rejected the message without requeueing it.
+    case rejected
+    case expired
+    /// The queue was over its length limit.
+    case maxLength = "maxlen"
+    /// The message came back to a quorum queue more often than the delivery limit allows.
+    case deliveryLimit = "delivery_limit"
+
+    init(_ reason: QuorumDropReason) {
+        self =
+            switch reason {
+            case .rejected: .rejected
+            case .expired: .expired
+            case .maxLength: .maxLength
+            case .deliveryLimit: .deliveryLimit
+            }
+    }
+}
+
+/// A queue's dead-letter exchange and the routing key for it.
+struct DeadLetterTarget: Hashable {
+    static let exchangeArgument = "x-dead-letter-exchange"
+    static let routingKeyArgument = "x-dead-letter-routing-key"
+
+    let exchange: [UInt8]
+    /// Nil if each message keeps its own key.
+    let routingKey: [UInt8]?
+
+    /// Reads a queue's arguments; nil without an exchange. Throws RabbitMQ's errors.
+    init?(_ arguments: FieldTable, queue: String, virtualHost: String) throws(ProtocolException) {
+        func invalid(_ why: String) -> ProtocolException {
+            ProtocolException(
+                .preconditionFailed,
+                "invalid arg '\(Self.routingKeyArgument)' for queue '\(queue)' in vhost '\(virtualHost)': \(why)")
+        }
+        var exchange: [UInt8]?
+        if let value = arguments[Self.exchangeArgument] {
+            guard case .bytes(let name) = value else {
+                throw ProtocolException(
+                    .preconditionFailed,
+                    "invalid type '\(value.erlangType)' for arg '\(Self.exchangeArgument)' in queue '\(queue)' in vhost "
+                        + "'\(virtualHost)'")
+            }
+            exchange = name
+        }
+        var routingKey: [UInt8]?
+        if let value = arguments[Self.routingKeyArgument] {
+            guard case .bytes(let key) = value else { throw invalid("{unacceptable_type,\(value.erlangType)}") }
+            if exchange == nil { throw invalid("routing_key_but_no_dlx_defined") }
+            routingKey = key
+        }
+        guard let exchange else { return nil }
+        self.exchange = exchange
+        self.routingKey = routingKey
+    }
+
+    /// Exchange and routing key as `basic.publish` would carry them; nil if one is longer than 255 bytes.
+    func key(for routingKey: UnsafeRawBufferPointer) -> [UInt8]? {
+        let key = self.routingKey ?? Array(routingKey)
+        guard exchange.count <= UInt8.max, key.count <= UInt8.max else { return nil }
+        return [UInt8(exchange.count)] + exchange + [UInt8(key.count)] + key
+    }
+}
+
+/// The content header of a dead-lettered message: `x-death` lists its deaths, and the expiration is removed.
+struct DeathHeader {
+    let bytes: [UInt8]
+    /// The keys of `CC` and `BCC`, and those of `BCC` alone, if the dead letter goes to them too.
+    let copies: [[UInt8]]
+    let blindCopies: [[UInt8]]
+    private let deaths: [FieldTable]
+
+    private static let list = "x-death"
+
+    /// Adds a death to a content header's payload; nil if that is malformed or the result exceeds a frame.
+    init?(
+        _ header: UnsafeRawBufferPointer, key: PublishMethod, queue: String, reason: DeathReason, seconds: UInt64,
+        keepsCopies: Bool
+    ) {
+        do throws(WireError) {
+            var parts = try HeaderParts(header)
+            var headers = try parts.headers()
+            // `x-death` leaves out the keys of `BCC`: consumers must not see them.
+            let copies = headers[CopyHeader.open.rawValue]?.routingKeys ?? []
+            let routingKeys = ([Array(key.routingKey)] + copies).map(FieldValue.bytes)
+            var death: FieldTable = [
+                "count": .int64(1), "reason": .string(reason.rawValue), "queue": .string(queue),
+                "time": .timestamp(seconds), "exchange": .bytes(Array(key.exchange)),
+                "routing-keys": .array(routingKeys),
+            ]
+            if let expiration = parts.expiration { death["original-expiration"] = .bytes(expiration) }
+            deaths = Self.add(death, to: &headers)
+            if !keepsCopies { headers[CopyHeader.open.rawValue] = nil }
+            blindCopies = keepsCopies ? key.blindCopies : []
+            self.copies = keepsCopies ? Array((copies + blindCopies).distinct.prefix(Limits.copyKeys)) : []
+            parts.setHeaders(headers)
+            parts.expiration = nil
+            bytes = parts.payload
+            guard bytes.count <= Limits.headerBytes else { return nil }
+        } catch {
+            return nil
+        }
+    }
+
+    /// Whether dead-lettering to a queue would be a cycle: the message has died there, and neither then nor since was
+    /// it rejected (RabbitMQ, "Dead Letter Exchanges": automatically dead-lettered message cycles).
+    func isCycle(_ queue: String) -> Bool {
+        let name = FieldValue.string(queue)
+        guard let place = deaths.firstIndex(where: { $0["queue"] == name }) else { return false }
+        let rejected = FieldValue.string(DeathReason.rejected.rawValue)
+        return deaths[...place].allSatisfy { $0["reason"] != rejected }
+    }
+
+    // MARK: The list of deaths
+
+    /// Keeps the list as RabbitMQ 3.10 does: the last death first, one entry per queue and reason, with a count and the
+    /// time of the first such death. Each new death reverses the order of the older entries.
+    private static func add(_ death: FieldTable, to headers: inout FieldTable) -> [FieldTable] {
+        var deaths: [FieldTable]
+        switch headers[list] {
+        case .array(let values)?:
+            var others = grouped(values)
+            var death = death
+            if let known = others.firstIndex(where: { isSame($0, death) }) {
+                death = others.remove(at: known)
+                death["count"] = .int64((death["count"]?.integer ?? 1) &+ 1)
+            }
+            death.sort()
+            deaths = [death] + others
+        case nil:
+            headers["x-first-death-reason"] = death["reason"]
+            headers["x-first-death-queue"] = death["queue"]
+            headers["x-first-death-exchange"] = death["exchange"]
+            deaths = [death]
+        default:
+            // Some clients publish a received message again with its headers turned into text. The list starts anew.
+            deaths = [death]
+        }
+        headers[list] = .array(deaths.map { .table($0) })
+        headers.sort()
+        return deaths
+    }
+
+    private static func isSame(_ left: FieldTable, _ right: FieldTable) -> Bool {
+        left["queue"] == right["queue"] && left["reason"] == right["reason"]
+    }
+
+    /// Merges deaths with the same queue and reason. Values that are not tables are dropped.
+    private static func grouped(_ values: [FieldValue]) -> [FieldTable] {
+        struct Name: Hashable {
+            let queue: FieldValue?
+            let reason: FieldValue?
+        }
+        var tables: [FieldTable] = []
+        for case .table(let table) in values { tables.append(table) }
+        guard tables.count > 1 else { return tables }
+        var places: [Name: Int] = [:]
+        var counts: [Int64] = []
+        var groups: [FieldTable] = []
+        for table in tables {
+            let name = Name(queue: table["queue"], reason: table["reason"])
+            if let place = places[name] {
+                counts[place] += 1
+            } else {
+                places[name] = groups.count
+                groups.append(table)
+                counts.append(1)
+            }
+        }
+        for place in groups.indices where groups[place]["count"] == nil {
+            groups[place]["count"] = .int64(counts[place])
+        }
+        return groups.reversed()
+    }
+}

@@ -1,0 +1,66 @@
+internal import WarrenJournal
+
+/// Messages that leave a queue, or come back to it.
+extension Node {
+
+    /// Removes an acknowledged message. If no other queue has it and it is not on disk yet, its publisher is confirmed
+    /// at once: a crash loses nothing (RabbitMQ, "Publisher Confirms": "when it is delivered and acknowledged"). Within
+    /// a commit the publisher waits for the disk, because a crash may undo the commit with all that it has published.
+    @inline(__always)
+    func acknowledge(_ entry: QueueEntry, of queue: Queue) {
+        guard mayConfirmEarly else { return drop(entry, of: queue) }
+        if !entry.isCold, store.memory.references(to: entry.record) == 1 {
+            confirmEarly(store.memory.bytes(of: entry.record))
+        }
+        end(entry, of: queue)
+    }
+
+    private var mayConfirmEarly: Bool {
+        #if PLANTED_FAULTS
+            if plantedFault == .confirmInCommit { return true }
+        #endif
+        return committing == nil
+    }
+
+    /// Removes a message from a queue for any other reason. Its publisher waits for the disk.
+    @inline(__always)
+    func drop(_ entry: QueueEntry, of queue: Queue) {
+        if !entry.isCold { MessageRecord.setPublish(0, by: 0, of: store.memory.bytes(of: entry.record)) }
+        end(entry, of: queue)
+    }
+
+    @inline(__always)
+    private func end(_ entry: QueueEntry, of queue: Queue) {
+        if let leader = queue.mirrorLeader, !entry.isRelayed { leader.ended(entry) }
+        store.end(entry, of: queue)
+    }
+
+    /// Notes that a message was delivered, for the record of an orderly stop and for the mirrors.
+    @inline(__always)
+    func noteDelivered(_ entry: QueueEntry, of queue: Queue) {
+        guard let classic = queue.stored else { return }
+        if let leader = classic.mirrorLeader { leader.delivered(upTo: entry.arrival) }
+        classic.deliveredUpTo = max(classic.deliveredUpTo, entry.arrival)
+    }
+
+    /// Settles a delivery: the message is requeued, dead-lettered or removed.
+    func settle(_ entry: QueueEntry, of queue: Queue, _ settlement: Settlement) {
+        if entry.isRelayed || queue.isStale(entry) {
+            // The message is not among this node's present contents: only the reference to it is released.
+            queue.relayedUnacked -= 1
+            store.forget(entry)
+        } else {
+            queue.unackedCount -= 1
+            queue.unackedBytes -= Int(entry.bodyBytes)
+            queue.unackedPersistentBytes -= entry.persistentBytes
+            switch settlement {
+            case .requeue where !queue.isDeleted: queue.requeue(entry)
+            case .discard: reject(entry, of: queue)
+            case .ack: acknowledge(entry, of: queue)
+            // The queue is deleted.
+            case .requeue: drop(entry, of: queue)
+            }
+        }
+        topology.letGo(of: queue)
+    }
+}

@@ -1,0 +1,275 @@
+internal import WarrenAMQP
+
+/// A queue as this node knows it: its name, arguments and limits, and the consumers of this node's clients.
+///
+/// Every node of a cluster has a `Queue` for every queue. The messages are in its `contents`.
+final class Queue {
+    /// What holds a queue's messages. It refers back to its queue without keeping it alive, so a list or a callback must
+    /// keep the `Queue` itself, or check that it is not deleted.
+    enum Contents {
+        /// The messages are on this node.
+        case classic(ClassicQueue)
+        /// The messages are in a classic queue on another node, the queue's home.
+        case relayed(RelayedQueue)
+        /// The messages are in the log of a Raft group.
+        case quorum(QuorumQueue)
+    }
+
+    /// Metadata index of the declaration. A queue that is deleted and declared again gets a new id.
+    let id: UInt64
+    let name: String
+    /// Refers to its queues, too, until they are deleted or the node ends.
+    let virtualHost: VirtualHost
+    let settings: QueueDefinition
+    /// Unowned: the node outlives everything it owns.
+    unowned(unsafe) let node: Node
+    // swift-format-ignore: NeverUseImplicitlyUnwrappedOptionals
+    @exclusivity(unchecked) private var currentContents: Contents!  // set by the initialiser
+
+    /// Limits from the queue's arguments and its policy.
+    @exclusivity(unchecked) var limits: QueueLimits
+    var policyChoice = PolicyChoice()
+    /// The policy that `limits` and the dead-letter target come from.
+    var appliedPolicy: Policy?
+    /// Dead-letter exchange and routing key from the arguments and the policy; nil without an exchange.
+    var deadLetterTarget: DeadLetterTarget?
+    /// Leader and mirrors according to the metadata; nil if the queue has never had mirrors.
+    @exclusivity(unchecked) var mirroring: QueueMirroring?
+
+    private(set) var consumers = SlotList<Consumer>(\.queuePosition)
+    private var hadConsumer = false
+    /// Deliveries that this node's channels hold unacknowledged, without the relayed and the stale ones.
+    @exclusivity(unchecked) var unackedCount = 0
+    @exclusivity(unchecked) var unackedBytes = 0
+    @exclusivity(unchecked) var unackedPersistentBytes = 0
+    /// Unacknowledged deliveries that another node has made, or that are stale; see `isStale`.
+    @exclusivity(unchecked) var relayedUnacked = 0
+    /// Marks the deliveries of this node's current term as leader: 0 or `QueueEntry.oddTerm`.
+    @exclusivity(unchecked) var termFlag: UInt32 = 0
+    /// Messages that were taken for a `basic.get` or for the management API, and are not with a client yet.
+    var pendingGets = 0
+
+    /// Requests that wait for the first message, for dead letters, or for the next leader.
+    private var postponed: [PendingRequest] = []
+    /// Deletions that the home has carried out. They are answered once this node applies them too.
+    var deletionsAwaited: [(origin: Origin, answer: Answer)] = []
+
+    @exclusivity(unchecked) var counters = MessageCounters()
+    var samples = CounterSamples(MessageCounters())
+    var growth = QueueGrowth()
+    @exclusivity(unchecked) var isDeleted = false
+    /// Its place in the node's list of queues.
+    var listPosition = 0
+
+    init(id: UInt64, name: String, virtualHost: VirtualHost, settings: QueueDefinition, node: Node) {
+        self.id = id
+        self.name = name
+        self.virtualHost = virtualHost
+        self.settings = settings
+        self.node = node
+        // The arguments were checked when the queue was declared.
+        limits = (try? QueueLimits(settings.arguments, queue: name, virtualHost: virtualHost.name)) ?? .none
+        let target = try? DeadLetterTarget(settings.arguments, queue: name, virtualHost: virtualHost.name)
+        deadLetterTarget = target
+        if settings.isQuorum {
+            let settings = QuorumSettings(settings, limits, deadLetters: target)
+            currentContents = .quorum(QuorumQueue(self, settings, deadLetters: target, node: node))
+        } else if let home = settings.home, home.node != node.cluster?.configuration.node {
+            currentContents = .relayed(RelayedQueue(self, on: home.node, copy: nil))
+        } else {
+            currentContents = .classic(ClassicQueue(self))
+        }
+    }
+
+    /// Whether the queue and its persistent messages survive a restart. An exclusive queue ends with its connection.
+    var isDurable: Bool { settings.isDurable && settings.exclusiveOwner == nil }
+
+    /// Where this node sends the queue's dead letters. Nil unless it holds the contents, because only the home
+    /// dead-letters. Nil if the queue is deleted: its messages end with it.
+    var deadLetters: DeadLetterTarget? { isLocal && !isDeleted ? deadLetterTarget : nil }
+
+    // MARK: Contents
+
+    @inline(__always)
+    var contents: Contents { currentContents }
+    @inline(__always)
+    var classic: ClassicQueue? { if case .classic(let classic) = contents { classic } else { nil } }
+    var relayed: RelayedQueue? { if case .relayed(let relayed) = contents { relayed } else { nil } }
+    var quorum: QuorumQueue? { if case .quorum(let quorum) = contents { quorum } else { nil } }
+
+    /// Whether it is a classic queue whose messages are on this node.
+    @inline(__always)
+    var isLocal: Bool { if case .classic = contents { true } else { false } }
+
+    /// The queue's messages in this node's store: the contents, or a mirror's copy of them.
+    @inline(__always)
+    var stored: ClassicQueue? {
+        switch contents {
+        case .classic(let classic): classic
+        case .relayed(let relayed): relayed.copy
+        case .quorum: nil
+        }
+    }
+
+    /// The same, made empty if there are none yet. Nil for a quorum queue.
+    func storedOrNew() -> ClassicQueue? {
+        if let relayed, relayed.copy == nil { relayed.copy = ClassicQueue(self) }
+        return stored
+    }
+
+    /// A mirrored queue has got a new leader: this node or another. The stored messages stay.
+    func switchLeader(to leader: UInt32) {
+        currentContents =
+            leader == node.number
+            ? .classic(stored ?? ClassicQueue(self)) : .relayed(RelayedQueue(self, on: leader, copy: stored))
+        // Cached routes know which queues are local.
+        node.topology.invalidateRoutes()
+    }
+
+    /// Ready messages. Of a relayed queue and of a quorum queue: as last reported to this node.
+    var readyCount: Int {
+        switch contents {
+        case .classic(let classic): classic.readyCount
+        case .relayed(let relayed): relayed.readyCount
+        case .quorum(let quorum): quorum.readyCount
+        }
+    }
+
+    // MARK: Requests
+
+    /// Carries out a declaration of the existing queue, a deletion, a purge, a `basic.consume` or a `basic.get`. Returns
+    /// nil if the answer comes later, through `Node.answer`.
+    func carryOut(_ request: Request, from origin: Origin) throws(ProtocolException) -> Answer? {
+        switch contents {
+        case .classic(let classic): try classic.carryOut(request, from: origin)
+        case .relayed(let relayed): try relayed.carryOut(request, from: origin)
+        case .quorum(let quorum): try quorum.carryOut(request, from: origin)
+        }
+    }
+
+    /// Keeps a request until `retryPostponed`.
+    func postpone(_ request: Request, from origin: Origin) {
+        postpone(PendingRequest(request: request, origin: origin, virtualHost: virtualHost))
+    }
+
+    func postpone(_ pending: PendingRequest) { postponed.append(pending) }
+
+    func retryPostponed() {
+        let waiting = postponed
+        postponed = []
+        for pending in waiting { node.submit(pending) }
+    }
+
+    // MARK: Messages
+
+    /// Whether a connection must not publish for now, because too many messages are on their way to this queue.
+    func isBackedUp(for connection: Connection) -> Bool {
+        switch contents {
+        case .classic: false
+        case .relayed(let relayed): relayed.isBackedUp(for: connection)
+        case .quorum(let quorum): quorum.isBackedUp
+        }
+    }
+
+    /// Tells the queue's home or leader of a settlement; `Node.settle` does this node's part. Returns false if the queue
+    /// has forgotten the delivery, so that the settlement has no effect.
+    @inline(__always) @discardableResult
+    func forward(_ settlement: Settlement, of delivery: UnackedDelivery, on channel: Channel) -> Bool {
+        switch contents {
+        case .classic:
+            guard mirroring != nil else { return true }
+            guard delivery.entry.isRelayed else { return !isStale(delivery.entry) }
+            // The leader before this node has made the delivery.
+            _ = channel.settleRelayed(delivery, settlement)
+            return false
+        case .relayed(let relayed): return channel.settleRelayed(delivery, settlement) == relayed.home
+        case .quorum(let quorum): return quorum.settle(delivery, settlement)
+        }
+    }
+
+    /// Commits the settlements that a channel's transaction has forwarded. Returns whether the result comes later,
+    /// through `TransactionEnd.partEnded`.
+    func commit(_ end: TransactionEnd, of channel: Channel) -> Bool {
+        switch contents {
+        case .classic: false
+        case .relayed(let relayed): relayed.commit(end, of: channel)
+        case .quorum(let quorum): quorum.commit(end)
+        }
+    }
+
+    /// Requeues a delivery (RabbitMQ, "Negative Acknowledgements": "its original position, if possible").
+    func requeue(_ entry: QueueEntry) {
+        var entry = entry
+        entry.flags = entry.flags & ~QueueEntry.oddTerm | QueueEntry.redelivered
+        putBack(entry)
+    }
+
+    /// Puts a message back at its position, without marking it redelivered.
+    func putBack(_ entry: QueueEntry) {
+        // Another node requeues its own deliveries, and a deleted queue takes none: release the message.
+        guard let classic, !isDeleted, !entry.isRelayed else {
+            return mirroring == nil ? node.drop(entry, of: self) : node.store.forget(entry)
+        }
+        classic.putBack(entry)
+    }
+
+    // MARK: Consumers
+
+    /// The consumers that are not cancelled. A cancelled consumer stays in `consumers` for some ticks, and its channel may be
+    /// gone by then.
+    var subscribed: [Consumer] { consumers.all.filter { !$0.isCancelled } }
+
+    /// Whether the only consumer subscribed as exclusive.
+    var hasExclusiveConsumer: Bool { consumers.count == 1 && consumers.first?.isExclusive == true }
+
+    /// Whether unacknowledged deliveries or consumers refer to the queue. They do not keep it alive.
+    @inline(__always)
+    var isReferenced: Bool { unackedCount + relayedUnacked > 0 || !consumers.isEmpty }
+
+    /// Whether an auto-delete queue has lost its last consumer (AMQP 0-9-1, `queue.declare` auto-delete).
+    var isAbandoned: Bool { settings.isAutoDelete && hadConsumer && consumers.isEmpty && !isDeleted && isLocal }
+
+    /// Whether the queue has been unused for as long as `expires` allows. The home or the leader decides.
+    var isUnusedTooLong: Bool {
+        switch contents {
+        case .classic(let classic): classic.isUnusedTooLong
+        case .relayed: false
+        case .quorum(let quorum): quorum.member?.isUnusedTooLong ?? false
+        }
+    }
+
+    func add(_ consumer: Consumer) {
+        consumers.append(consumer)
+        hadConsumer = true
+        resume(consumer)
+    }
+
+    /// Lets a consumer take deliveries again, after its credit or its connection's room came back.
+    func resume(_ consumer: Consumer) {
+        switch contents {
+        case .classic(let classic): classic.resume(consumer)
+        case .relayed(let relayed): relayed.resume(consumer)
+        case .quorum(let quorum): quorum.resume(consumer)
+        }
+    }
+
+    /// Tells the queue's home or leader that a consumer stops while its channel stays open.
+    func forwardCancel(of consumer: Consumer) {
+        switch contents {
+        case .classic: break
+        case .relayed(let relayed): relayed.stopped(consumer)
+        case .quorum(let quorum): quorum.stopped(consumer)
+        }
+    }
+
+    /// Stops deliveries to a consumer. The caller removes it afterwards.
+    func cancel(_ consumer: Consumer) {
+        consumer.isCancelled = true
+        classic?.rotation.cancelled(consumer)
+    }
+
+    func remove(_ consumer: Consumer) {
+        consumers.remove(consumer)
+        classic?.removed(consumer)
+    }
+}

@@ -1,0 +1,189 @@
+internal import WarrenJournal
+
+/// One message in one queue: its sequence, which identifies it, the place of its record, and flags.
+///
+/// An entry is in exactly one place: in the queue, or among the unacknowledged deliveries of a channel. Its record is
+/// in memory or, when the entry is cold, only in the journal.
+struct QueueEntry: BitwiseCopyable {
+    /// Bit in `flags`: the message was delivered before, so its next delivery is marked as redelivered.
+    static let redelivered: UInt32 = 1
+    /// Bit in `flags`: `delivery_mode` 2.
+    static let persistent: UInt32 = 2
+    /// Bit in `flags`: the message is in the journal, so its end must be journaled too.
+    static let journaled: UInt32 = 4
+    /// Bit in `flags`: the record is only in the journal and must be read back before delivery.
+    static let cold: UInt32 = 8
+    /// Bit in `flags`: the body is in chunks, which are separate records in the journal.
+    static let chunked: UInt32 = 16
+    /// Bit in `flags`, together with `journaled`: the message is in the journal only to free memory. It does not
+    /// survive a restart, so its end is not journaled.
+    static let spilled: UInt32 = 32
+    /// Bit in `flags`: another node delivered the message; see `init(deliveryTag:relay:record:bodyBytes:flags:)`. Also
+    /// set for `disowned` deliveries.
+    static let relayed: UInt32 = 64
+    /// Bit in `flags` of an unacknowledged delivery: changes each time this node stops leading the queue, so that older
+    /// deliveries are recognised.
+    static let oddTerm: UInt32 = 128
+    /// The bits from here on hold the low 24 bits of the number of the journal segment with the message. They are
+    /// unique: a journal never has that many segments at once.
+    static let segmentShift: UInt32 = 8
+
+    /// The `expiry` of a message that does not expire.
+    static let never = UInt64.max
+
+    /// The bits of a sequence from here on hold the level, and those below the arrival.
+    static let levelShift: UInt64 = 54
+
+    /// Names the message in its queue, and gives its place: lower sequences are delivered first. Requeueing keeps it.
+    ///
+    /// It has two parts. The arrival counts the queue's messages as they come. The level is how far the message's
+    /// priority is below the queue's highest; in a queue without priorities it is 0, and the sequence is the arrival.
+    let sequence: UInt64
+    /// The record's position in memory, or its location in the journal if the entry is cold.
+    private let place: UInt64
+    /// Bytes of the body, for the queue's statistics.
+    let bodyBytes: UInt32
+    var flags: UInt32
+    /// Holds `expiry`, `relay` or `subscription`. An entry has only one of them, and must fit into 32 bytes.
+    private let detail: UInt64
+
+    /// A message whose record lies in memory.
+    @inline(__always)
+    init(sequence: UInt64, record: RecordPosition, bodyBytes: UInt32, flags: UInt32, expiry: UInt64) {
+        self.init(sequence: sequence, place: record.rawValue, bodyBytes: bodyBytes, flags: flags, detail: expiry)
+    }
+
+    /// A delivery that another node has sent over a relay. That node's delivery tag is the `sequence`.
+    init(deliveryTag: UInt64, relay: UInt64, record: RecordPosition, bodyBytes: UInt32, flags: UInt32) {
+        self.init(
+            sequence: deliveryTag, place: record.rawValue, bodyBytes: bodyBytes, flags: flags | Self.relayed,
+            detail: relay)
+    }
+
+    /// A delivery of a quorum queue.
+    init(sequence: UInt64, subscription: UInt64, record: RecordPosition, bodyBytes: UInt32, flags: UInt32) {
+        self.init(sequence: sequence, place: record.rawValue, bodyBytes: bodyBytes, flags: flags, detail: subscription)
+    }
+
+    /// A cold message: its record is only in the journal.
+    init(sequence: UInt64, cold location: JournalLocation, bodyBytes: UInt32, flags: UInt32, expiry: UInt64) {
+        self.init(
+            sequence: sequence, place: location.rawValue, bodyBytes: bodyBytes,
+            flags: flags | Self.cold | Self.journaled | Self.bits(of: location.segment), detail: expiry)
+    }
+
+    private init(sequence: UInt64, place: UInt64, bodyBytes: UInt32, flags: UInt32, detail: UInt64) {
+        self.sequence = sequence
+        self.place = place
+        self.bodyBytes = bodyBytes
+        self.flags = flags
+        self.detail = detail
+    }
+
+    /// Tells which of two messages has come first; see `sequence`.
+    @inline(__always)
+    var arrival: UInt64 { Self.arrival(of: sequence) }
+    @inline(__always)
+    static func arrival(of sequence: UInt64) -> UInt64 { sequence & (1 << levelShift - 1) }
+
+    /// For a message of a classic queue on this node: when it expires, in nanoseconds on the node's clock, or `never`.
+    @inline(__always)
+    var expiry: UInt64 { detail }
+    /// The number of the relay that brought the delivery; nil if none did.
+    @inline(__always)
+    var relay: UInt64? { isRelayed && detail != Self.noRelay ? detail : nil }
+    /// For a delivery of a quorum queue: the id of its `QuorumSubscription`.
+    var subscription: UInt64 { detail }
+
+    private static let noRelay: UInt64 = 0
+
+    /// Position of the record in memory; the entry must not be cold.
+    @inline(__always)
+    var record: RecordPosition {
+        assert(!isCold)
+        return RecordPosition(rawValue: place)
+    }
+
+    /// Location of the record in the journal; the entry must be cold.
+    var location: JournalLocation {
+        assert(isCold)
+        return JournalLocation(rawValue: place)
+    }
+
+    @inline(__always)
+    var isCold: Bool { flags & Self.cold != 0 }
+    @inline(__always)
+    var isRedelivered: Bool { flags & Self.redelivered != 0 }
+    @inline(__always)
+    var isChunked: Bool { flags & Self.chunked != 0 }
+    @inline(__always)
+    var isRelayed: Bool { flags & Self.relayed != 0 }
+    @inline(__always)
+    var isJournaled: Bool { flags & Self.journaled != 0 }
+    /// Whether the message survives a restart, so that its end must be journaled.
+    @inline(__always)
+    var survives: Bool { flags & (Self.journaled | Self.spilled) == Self.journaled }
+    /// Bytes of the body in the message's own record in the journal: chunks are records of their own.
+    @inline(__always)
+    var journaledBodyBytes: Int { isChunked ? 0 : Int(bodyBytes) }
+    /// Bytes of the body if the message is persistent, otherwise 0.
+    var persistentBytes: Int { flags & Self.persistent != 0 ? Int(bodyBytes) : 0 }
+    /// The low 24 bits of the segment's number.
+    @inline(__always)
+    var segment: UInt32 { flags >> Self.segmentShift }
+
+    /// Whether it is written down in this segment.
+    @inline(__always)
+    func isJournaled(in segment: UInt64) -> Bool {
+        isJournaled && self.segment == UInt32(truncatingIfNeeded: segment) & (.max >> Self.segmentShift)
+    }
+
+    /// The flags of a message that is written down in a segment.
+    @inline(__always)
+    static func flags(journaledIn segment: UInt64) -> UInt32 { persistent | journaled | bits(of: segment) }
+
+    @inline(__always)
+    private static func bits(of segment: UInt64) -> UInt32 { UInt32(truncatingIfNeeded: segment) << segmentShift }
+
+    private static let ownFlags: UInt32 = 1 << segmentShift - 1
+
+    /// The same message as a cold entry.
+    func evicted(at location: JournalLocation) -> QueueEntry {
+        QueueEntry(
+            sequence: sequence, cold: location, bodyBytes: bodyBytes, flags: flags & Self.ownFlags, expiry: expiry)
+    }
+
+    /// The same message, read back into memory.
+    func warmed(at record: RecordPosition) -> QueueEntry {
+        QueueEntry(
+            sequence: sequence, place: record.rawValue, bodyBytes: bodyBytes, flags: flags & ~Self.cold, detail: detail)
+    }
+
+    /// The same message, written down at another location.
+    func moved(to location: JournalLocation) -> QueueEntry {
+        guard !isCold else { return evicted(at: location) }
+        var moved = self
+        moved.flags = flags & Self.ownFlags | Self.bits(of: location.segment)
+        return moved
+    }
+
+    /// A delivery from an earlier term of this node as the queue's leader: only the current leader has the message now.
+    var disowned: QueueEntry {
+        QueueEntry(
+            sequence: sequence, place: place, bodyBytes: bodyBytes, flags: flags | Self.relayed, detail: Self.noRelay)
+    }
+
+    /// The same message, no longer counted for its journal segment.
+    var uncounted: QueueEntry {
+        var forgotten = self
+        forgotten.flags &= ~Self.journaled
+        return forgotten
+    }
+
+    /// The same message, written to the journal only to free memory.
+    func spilled(to location: JournalLocation) -> QueueEntry {
+        var spilled = moved(to: location)
+        spilled.flags |= Self.journaled | Self.spilled
+        return spilled
+    }
+}

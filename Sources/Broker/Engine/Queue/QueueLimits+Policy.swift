@@ -1,0 +1,94 @@
+internal import WarrenAMQP
+internal import WarrenManagementModel
+
+/// Merges a queue's arguments with its policy (RabbitMQ, "Policies"): of two numbers the smaller one applies, otherwise
+/// the argument.
+extension QueueLimits {
+    func merged(with policy: Policy?, arguments: FieldTable) -> QueueLimits {
+        guard let policy else { return self }
+        var merged = self
+        func smaller(_ number: Int?, _ setting: String) -> Int? {
+            guard let other = policy.number(setting).map({ Int(clamping: $0) }) else { return number }
+            return number.map { min($0, other) } ?? other
+        }
+        /// Caps the policy's time at 100 years: longer ones could overflow the clock.
+        func sooner(_ milliseconds: UInt64?, _ setting: String) -> UInt64? {
+            guard let other = policy.number(setting).map({ UInt64(clamping: min($0, Expiration.maxMilliseconds)) })
+            else {
+                return milliseconds
+            }
+            return milliseconds.map { min($0, other) } ?? other
+        }
+        merged.maxLength = smaller(maxLength, "max-length")
+        merged.maxBytes = smaller(maxBytes, "max-length-bytes")
+        merged.messageTTL = sooner(messageTTL, "message-ttl")
+        merged.expires = sooner(expires, "expires")
+        // For a quorum queue the policy's `overflow` overrides the argument (RabbitMQ 3.10, `rabbit_quorum_queue`).
+        let isOpen = arguments["x-overflow"] == nil || arguments[QueueArguments.type]?.text == QuorumSettings.type
+        if isOpen, let overflow = policy.definition["overflow"]?.text {
+            merged.rejectsPublishes = overflow != "drop-head"
+            merged.deadLettersRefused = overflow == "reject-publish-dlx"
+        }
+        if policy.doubt != nil {
+            // The undecided policy may refuse messages or dead-letter them, so the arguments drop nothing. The length
+            // stays limited, and the times of an operator policy hold: the choice of a name must not evade them.
+            (merged.rejectsPublishes, merged.deadLettersRefused) = (true, false)
+            (merged.messageTTL, merged.expires) = (sooner(nil, "message-ttl"), sooner(nil, "expires"))
+        }
+        return merged
+    }
+}
+
+extension DeadLetterTarget {
+    /// Takes each setting from the arguments, or else from the policy; nil without an exchange.
+    init?(_ arguments: FieldTable, policy: Policy?) {
+        func name(_ argument: String, _ setting: String) -> [UInt8]? {
+            guard case .bytes(let name) = arguments[argument] ?? policy?.definition[setting] else { return nil }
+            return name
+        }
+        guard let exchange = name(Self.exchangeArgument, "dead-letter-exchange") else { return nil }
+        self.exchange = exchange
+        routingKey = name(Self.routingKeyArgument, "dead-letter-routing-key")
+    }
+}
+
+extension Policy {
+    /// A setting that is a whole number and not negative.
+    func number(_ setting: String) -> Int64? {
+        guard let number = definition[setting]?.integer, number >= 0 else { return nil }
+        return number
+    }
+}
+
+extension Queue {
+    /// The policy that counts for the queue, merged with its operator policy; nil without any.
+    var policy: Policy? {
+        policyChoice.current(in: virtualHost.policies, for: name, settings.isQuorum ? .quorumQueue : .classicQueue)
+    }
+
+    /// Applies the policy if it has changed. Messages in the queue keep their expiry time, as in RabbitMQ.
+    func applyPolicy() {
+        let policy = policy
+        guard policy != appliedPolicy else { return }
+        appliedPolicy = policy
+        if let doubt = policy?.doubt {
+            node.report(.policyInDoubt("queue '\(name)' in vhost '\(virtualHost.name)'", cause: doubt))
+        }
+        node.cluster?.mirrors.review()
+        let arguments = settings.arguments
+        let declared = try? QueueLimits(arguments, queue: name, virtualHost: virtualHost.name)
+        limits = (declared ?? .none).merged(with: policy, arguments: arguments)
+        // Cached routes remember whether a queue may refuse messages.
+        node.topology.invalidateRoutes()
+        let target = DeadLetterTarget(arguments, policy: policy)
+        if let quorum {
+            quorum.limit(QuorumLimits(settings, limits, policy: policy, deadLetters: target), deadLetters: target)
+        } else {
+            deadLetterTarget = target
+        }
+        guard let classic else { return }
+        classic.lifetimeChanged()
+        classic.deadLetterRejected()
+        classic.noteLength()
+    }
+}

@@ -1,0 +1,56 @@
+internal import WarrenAMQP
+
+/// A queue's limits on length and lifetime (RabbitMQ, "Queue Length Limit", "Time-To-Live and Expiration").
+struct QueueLimits: Hashable {
+    /// Most ready messages.
+    var maxLength: Int?
+    /// Most bytes of ready bodies.
+    var maxBytes: Int?
+    /// Over the length limit, refuse new messages instead of dropping the oldest.
+    var rejectsPublishes = false
+    /// Dead-letter the refused messages.
+    var deadLettersRefused = false
+    /// Milliseconds that messages live.
+    var messageTTL: UInt64?
+    /// Milliseconds after which an unused queue is deleted.
+    var expires: UInt64?
+
+    /// No limits.
+    static let none = QueueLimits()
+
+    /// Whether the length is limited at all.
+    var limitsLength: Bool { maxLength != nil || maxBytes != nil }
+
+    /// Whether so many messages or bytes exceed a limit.
+    func isOver(count: Int, bytes: Int) -> Bool {
+        if let maxLength, count > maxLength { return true }
+        if let maxBytes, bytes > maxBytes { return true }
+        return false
+    }
+
+    private init() {}
+
+    /// The longest TTL and the longest `expires` in a declaration: ten years of 365 days, in milliseconds.
+    private static let maxTime = 315_360_000_000
+
+    /// Reads a queue's arguments. Throws RabbitMQ's errors for invalid values.
+    init(_ arguments: FieldTable, queue: String, virtualHost: String) throws(ProtocolException) {
+        let reader = ArgumentReader(arguments, queue: queue, virtualHost: virtualHost)
+        func milliseconds(_ name: String) throws(ProtocolException) -> UInt64? {
+            guard let value = try reader.count(name) else { return nil }
+            guard value <= Self.maxTime else { throw reader.invalid(name, "{value_too_large,\(value)}") }
+            return UInt64(value)
+        }
+        maxLength = try reader.count("x-max-length")
+        maxBytes = try reader.count("x-max-length-bytes")
+        messageTTL = try milliseconds("x-message-ttl")
+        expires = try milliseconds("x-expires")
+        if expires == 0 { throw reader.invalid("x-expires", "{value_zero,0}") }
+        switch try reader.text("x-overflow") {
+        case nil, "drop-head": break
+        case "reject-publish": rejectsPublishes = true
+        case "reject-publish-dlx": (rejectsPublishes, deadLettersRefused) = (true, true)
+        default: throw reader.invalid("x-overflow", "invalid_overflow")
+        }
+    }
+}

@@ -1,0 +1,109 @@
+internal import WarrenAMQP
+internal import WarrenBasics
+internal import WarrenJournal
+
+extension MessageStore {
+    /// Stores a message that a quorum queue has delivered, and adds the header `x-delivery-count` if there is a count. Nil if the bytes are
+    /// malformed. The caller holds one reference.
+    func allocate(delivered message: UnsafeRawBufferPointer, count: UInt32?) -> (
+        record: RecordPosition, bodyBytes: Int
+    )? {
+        guard let shape = MessageRecord.shape(journaled: message), !shape.isChunked, let base = message.baseAddress
+        else { return nil }
+        let start = base - MessageRecord.memoryBytes
+        let key = UnsafeRawBufferPointer(start: start + shape.keyOffset, count: shape.keyBytes)
+        let header = UnsafeRawBufferPointer(start: start + shape.headerOffset, count: shape.headerBytes)
+        let counted = count.flatMap { DeliveryCountHeader(header, $0) }
+        guard count == nil || counted != nil else { return nil }
+        let headerBytes = counted?.byteCount ?? header.count
+        let isChunked = shape.bodyBytes > Limits.chunkBytes
+        let record = memory.allocate(
+            MessageRecord.byteCount(
+                key: key.count, header: headerBytes, body: shape.bodyBytes, isChunked: isChunked))
+        let target = memory.bytes(of: record)
+        _ = MessageRecord.begin(
+            target, key: key, headerBytes: headerBytes, bodyBytes: shape.bodyBytes, isChunked: isChunked
+        ) { counted?.write(to: $0) ?? $0.copyMemory(from: start + shape.headerOffset, byteCount: headerBytes) }
+        storeBody(UnsafeRawBufferPointer(start: start + shape.bodyOffset, count: shape.bodyBytes), in: record)
+        return (record, shape.bodyBytes)
+    }
+
+}
+
+/// A content header's payload with `x-delivery-count` among its headers (RabbitMQ, "Quorum Queues": poison message
+/// handling): how often the message came back, as a signed 64-bit number.
+struct DeliveryCountHeader {
+    private static let name = Array("x-delivery-count".utf8)
+    /// Name with its length, type, number.
+    private static let pairBytes = 1 + 16 + 1 + 8
+    /// What precedes the properties: class, weight, body size, flags.
+    private static let flagsOffset = 12
+
+    private let header: UnsafeRawBufferPointer
+    private let count: UInt32
+    /// Where the length of the headers is, or must be inserted; and the headers, if there are any.
+    private let place: Int
+    private let pairs: UnsafeRawBufferPointer?
+    /// The place of a count that came with the message, among the headers. It is left out.
+    private let old: Range<Int>?
+
+    /// Nil if the bytes are no content header.
+    init?(_ header: UnsafeRawBufferPointer, _ count: UInt32) {
+        self.header = header
+        self.count = count
+        do throws(WireError) {
+            var reader = WireReader(header)
+            _ = try reader.readBytes(Self.flagsOffset)
+            let flags = PropertyFlags(rawValue: try reader.readUInt16())
+            if flags.contains(.contentType) { _ = try reader.readShortBytes() }
+            if flags.contains(.contentEncoding) { _ = try reader.readShortBytes() }
+            place = header.count - reader.remaining
+            pairs = flags.contains(.headers) ? try reader.readLongBytes() : nil
+            old = try pairs.flatMap(Self.place(in:))
+        } catch {
+            return nil
+        }
+    }
+
+    private static func place(in pairs: UnsafeRawBufferPointer) throws(WireError) -> Range<Int>? {
+        var reader = WireReader(pairs)
+        while reader.remaining > 0 {
+            let start = pairs.count - reader.remaining
+            let isCount = try reader.readShortBytes().elementsEqual(name)
+            try FieldValue.skip(&reader)
+            if isCount { return start..<pairs.count - reader.remaining }
+        }
+        return nil
+    }
+
+    var byteCount: Int { header.count + (pairs == nil ? 4 : -(old?.count ?? 0)) + Self.pairBytes }
+
+    /// Writes as many bytes as `byteCount` says.
+    func write(to target: UnsafeMutableRawPointer) {
+        guard let source = header.baseAddress else { return }
+        var writer = ByteWriter(target, count: byteCount)
+        func copy(_ bytes: Range<Int>) { writer.write(from: source + bytes.lowerBound, count: bytes.count) }
+        var flags = ByteReader(header, at: Self.flagsOffset)
+        copy(0..<Self.flagsOffset)
+        writer.write((flags.uint16(.big) ?? 0) | PropertyFlags.headers.rawValue, .big)
+        copy(Self.flagsOffset + 2..<place)
+        let kept = (pairs?.count ?? 0) - (old?.count ?? 0)
+        writer.write(UInt32(kept + Self.pairBytes), .big)
+        var next = place
+        if let pairs {
+            next += 4
+            if let old {
+                copy(next..<next + old.lowerBound)
+                copy(next + old.upperBound..<next + pairs.count)
+            } else {
+                copy(next..<next + pairs.count)
+            }
+            next += pairs.count
+        }
+        writer.write(UInt8(Self.name.count))
+        Self.name.withUnsafeBytes { writer.write($0) }
+        writer.write(UInt8(ascii: "l"))
+        writer.write(Int64(count), .big)
+        copy(next..<header.count)
+    }
+}

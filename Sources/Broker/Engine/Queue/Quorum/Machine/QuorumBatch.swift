@@ -1,0 +1,248 @@
+internal import WarrenBasics
+
+/// A batch of commands for a quorum queue: the payload of one entry in the queue's log. The node that sends the
+/// commands writes it.
+///
+///     0   node             4 octets   where it comes from, 0 for the leader itself
+///     4   count            4 octets   of commands
+///     8   incarnation      8 octets   of that node
+///     16  first number     8 octets   of the first command; each has the next number, from 1 in every incarnation
+///     24  floor            8 octets   the node has the answers of all commands below
+///     32  time             8 octets   milliseconds, written by the leader before it proposes
+///     40  commands
+///
+/// The commands, with sizes in octets:
+///
+///     every command  kind 1 | flags 1 | small 2 | size 4
+///     enqueue        size of the message; with the flag `expires` the milliseconds that it lives 8; then the message
+///     attach         small: size of the tag; size: prefetch; then consumer 8, priority 4, tag
+///     detach, end    consumer 8; with the flag `delivered` the last sequence that has reached its client 8
+///     settle         flags: how; size: number of ranges; consumer 8, then of each range the first sequence 8, count 4
+///     get            consumer 8
+///     purge, tick    nothing
+///     nodeDown       size: node; then incarnation 8
+///     deleteIf       nothing
+///     deadLettersTaken   number of the last one 8
+///     transactions   size: of the rest; then a `QuorumOutboxItem` for each message or settlement
+///     limit          `QuorumLimits` 40
+///     prepare        size: number of ranges; consumer 8, ranges as for settle, ascending, then the transaction 8
+///     abort          `PreparedName` 16
+///
+/// Numbers are little-endian. A message lies here as the journal holds it (`MessageRecord`).
+struct QuorumBatch {
+    static let headerBytes = 40
+    static let commandBytes = 8
+    static let rangeBytes = 12
+    private static let timeOffset = 32
+    private static let countOffset = 4
+    /// A batch that is larger takes no more commands. So it holds one large message at most, and fits into a frame
+    /// between nodes.
+    static let fullBytes = 1_048_576
+    /// Numbers of commands stay below, so that none overflows.
+    static let numberLimit: UInt64 = 1 << 62
+
+    /// The kind of a command, in its first octet.
+    enum Kind: UInt8 {
+        case enqueue = 1
+        case attach, detach, end, settle, get, purge, deleteIf
+        /// Only from the leader itself.
+        case nodeDown, tick, limit
+        /// Messages of transactions of one node.
+        case transactions
+        /// Only from the leader itself.
+        case deadLettersTaken
+        /// From the clients' nodes: deliveries that a transaction is about to settle.
+        case prepare, abort
+    }
+
+    /// The second octet.
+    enum Flags {
+        static let persistent: UInt8 = 1
+        static let expires: UInt8 = 2
+        static let needsRoom: UInt8 = 4
+        /// Logs of earlier versions have `transactions` without this flag.
+        static let keepsOldest: UInt8 = 1
+        static let exclusive: UInt8 = 1
+        static let automaticAck: UInt8 = 2
+        static let known: UInt8 = 4
+        /// Logs of earlier versions have `detach`, `end` and `nodeDown` without these flags.
+        static let delivered: UInt8 = 1
+        static let failure: UInt8 = 1
+        static let ifUnused: UInt8 = 1
+        static let ifEmpty: UInt8 = 2
+    }
+
+    private(set) var bytes: [UInt8]
+    private(set) var count: UInt32 = 0
+
+    /// Begins a batch of a node's commands.
+    init(node: UInt32, incarnation: UInt64, first: UInt64, floor: UInt64, capacity: Int = 0) {
+        bytes = []
+        bytes.reserveCapacity(Self.headerBytes + capacity)
+        bytes.appendNumber(node)
+        bytes.appendNumber(UInt32(0))
+        bytes.appendNumber(incarnation)
+        bytes.appendNumber(first)
+        bytes.appendNumber(floor)
+        bytes.appendNumber(UInt64(0))
+    }
+
+    /// Begins a batch of the leader's own commands, which have no numbers.
+    static func ofLeader() -> QuorumBatch { QuorumBatch(node: 0, incarnation: 0, first: 1, floor: 1) }
+
+    var isEmpty: Bool { count == 0 }
+    /// Bytes so far.
+    var byteCount: Int { bytes.count }
+
+    /// The complete batch. The leader writes the time later.
+    consuming func finish() -> [UInt8] {
+        var whole = bytes
+        bytes = []
+        whole.overwrite(count, at: Self.countOffset)
+        return whole
+    }
+
+    /// Writes the leader's time into a batch; false where it is too short to be one.
+    static func stampTime(_ milliseconds: UInt64, in batch: inout [UInt8]) -> Bool {
+        guard batch.count >= headerBytes else { return false }
+        batch.overwrite(milliseconds, at: timeOffset)
+        return true
+    }
+
+    // MARK: Commands
+
+    /// Appends a command; returns the size of the batch in bytes.
+    @inline(__always)
+    mutating func add(_ write: (inout QuorumBatch) -> Void) -> Int {
+        write(&self)
+        return byteCount
+    }
+
+    /// Appends a message in the format of the journal. It expires after `lifetime` milliseconds. With `needsRoom` a full
+    /// queue refuses the message in every overflow mode.
+    mutating func enqueue(
+        _ message: UnsafeRawBufferPointer, isPersistent: Bool, lifetime: UInt64? = nil, needsRoom: Bool = false
+    ) {
+        var flags = (isPersistent ? Flags.persistent : 0) | (lifetime == nil ? 0 : Flags.expires)
+        if needsRoom { flags |= Flags.needsRoom }
+        begin(.enqueue, flags: flags, size: UInt32(truncatingIfNeeded: message.count))
+        if let lifetime { bytes.appendNumber(lifetime) }
+        bytes.append(contentsOf: message)
+    }
+
+    /// Appends a consumer. Its tag has at most 255 bytes, and prefetch 0 means no limit.
+    mutating func attach(
+        _ consumer: UInt64, tag: some Collection<UInt8>, prefetch: UInt32, isExclusive: Bool = false,
+        isAutomaticAck: Bool = false, priority: Int32 = 0
+    ) {
+        let tag = tag.prefix(255)
+        let flags = (isExclusive ? Flags.exclusive : 0) | (isAutomaticAck ? Flags.automaticAck : 0)
+        begin(.attach, flags: flags, small: UInt16(tag.count), size: prefetch)
+        bytes.appendNumber(consumer)
+        bytes.appendNumber(priority)
+        bytes.append(contentsOf: tag)
+    }
+
+    /// A consumer takes no more deliveries and keeps what it holds, up to the last sequence that has reached its client.
+    mutating func detach(_ consumer: UInt64, delivered last: UInt64? = nil) { end(.detach, consumer, last) }
+
+    /// A consumer ends: its deliveries are requeued. Those behind the last sequence that has reached its client do not
+    /// count as returned.
+    mutating func end(_ consumer: UInt64, delivered last: UInt64? = nil) { end(.end, consumer, last) }
+
+    private mutating func end(_ kind: Kind, _ consumer: UInt64, _ last: UInt64?) {
+        begin(kind, flags: last == nil ? 0 : Flags.delivered)
+        bytes.appendNumber(consumer)
+        if let last { bytes.appendNumber(last) }
+    }
+
+    /// Settles deliveries of a consumer, named by their sequences.
+    mutating func settle(_ consumer: UInt64, _ how: QuorumSettlement, _ sequences: ClosedRange<UInt64>) {
+        settle(consumer, how, CollectionOfOne(sequences))
+    }
+
+    /// Settles deliveries of a consumer, named by ranges of their sequences.
+    mutating func settle(
+        _ consumer: UInt64, _ how: QuorumSettlement, _ ranges: some Collection<ClosedRange<UInt64>>
+    ) {
+        begin(.settle, flags: how.rawValue)
+        write(ranges, of: consumer)
+    }
+
+    /// Appends ranges of a consumer's sequences to the command that has just begun.
+    mutating func write(_ ranges: some Collection<ClosedRange<UInt64>>, of consumer: UInt64) {
+        let place = bytes.count - 4
+        bytes.appendNumber(consumer)
+        var written: UInt32 = 0
+        for range in ranges {
+            var first = range.lowerBound
+            while first <= range.upperBound {
+                let count = UInt32(clamping: range.upperBound - first + 1)
+                bytes.appendNumber(first)
+                bytes.appendNumber(count)
+                written += 1
+                first += UInt64(count)
+            }
+        }
+        patch(written, at: place)
+    }
+
+    /// Gets one message for a pseudo-consumer, which the first `get` creates. With `isKnown` it must exist already: if
+    /// it has been removed, a new one would use the same sequences for other deliveries.
+    mutating func get(_ consumer: UInt64, isAutomaticAck: Bool, isKnown: Bool = false) {
+        begin(.get, flags: (isAutomaticAck ? Flags.automaticAck : 0) | (isKnown ? Flags.known : 0))
+        bytes.appendNumber(consumer)
+    }
+
+    /// Drops every message that no consumer holds.
+    mutating func purge() { begin(.purge) }
+
+    /// Asks whether the queue may be deleted.
+    mutating func deleteIf(unused: Bool, empty: Bool) {
+        begin(.deleteIf, flags: (unused ? Flags.ifUnused : 0) | (empty ? Flags.ifEmpty : 0))
+    }
+
+    /// A node's incarnation, and those before, are gone; from the leader only.
+    mutating func nodeDown(_ node: UInt32, incarnation: UInt64) {
+        begin(.nodeDown, flags: Flags.failure, size: node)
+        bytes.appendNumber(incarnation)
+    }
+
+    /// Carries only the time, so that messages can expire; from the leader only.
+    mutating func tick() { begin(.tick) }
+
+    /// The queue has other limits from here on; from the leader only.
+    mutating func limit(_ limits: QuorumLimits) {
+        begin(.limit)
+        limits.append(to: &bytes)
+    }
+
+    /// Dead letters up to a number have arrived where they go; from the leader only.
+    mutating func deadLettersTaken(upTo number: UInt64) {
+        begin(.deadLettersTaken)
+        bytes.appendNumber(number)
+    }
+
+    mutating func append(_ number: some FixedWidthInteger) { bytes.appendNumber(number) }
+    mutating func append(_ more: UnsafeRawBufferPointer) { bytes.append(contentsOf: more) }
+
+    /// Fills in a number that was not known when its field was written.
+    mutating func patch(_ number: UInt32, at place: Int) {
+        bytes.overwrite(number, at: place)
+    }
+
+    mutating func begin(_ kind: Kind, flags: UInt8 = 0, small: UInt16 = 0, size: UInt32 = 0) {
+        count += 1
+        let word = UInt64(kind.rawValue) | UInt64(flags) << 8 | UInt64(small) << 16 | UInt64(size) << 32
+        bytes.appendNumber(word)
+    }
+}
+
+/// How deliveries are settled.
+enum QuorumSettlement: UInt8 {
+    case ack = 0
+    /// Back into the queue.
+    case requeue = 1
+    /// Rejected for good: dropped or dead-lettered.
+    case discard = 2
+}

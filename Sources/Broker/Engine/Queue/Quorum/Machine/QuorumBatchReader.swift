@@ -1,0 +1,156 @@
+internal import WarrenBasics
+
+/// The header of a batch.
+struct QuorumBatchHeader {
+    let node: UInt32
+    let count: UInt32
+    let incarnation: UInt64
+    let first: UInt64
+    let floor: UInt64
+    let time: UInt64
+
+    /// The number behind that of the last command.
+    var end: UInt64 { first + UInt64(count) }
+
+    /// Nil if the bytes are malformed.
+    init?(_ batch: UnsafeRawBufferPointer) {
+        var reader = ByteReader(batch)
+        // Places in a batch are kept in 32 bits.
+        guard batch.count <= Int(UInt32.max), let node = reader.uint32(), let count = reader.uint32(),
+            let incarnation = reader.uint64(), let first = reader.uint64(), let floor = reader.uint64(),
+            let time = reader.uint64(), first >= 1, first < QuorumBatch.numberLimit
+        else { return nil }
+        (self.node, self.count, self.incarnation) = (node, count, incarnation)
+        (self.first, self.floor, self.time) = (first, floor, time)
+    }
+}
+
+/// One command of a batch, in place.
+struct QuorumCommand {
+    let kind: QuorumBatch.Kind
+    let flags: UInt8
+    let small: UInt16
+    let size: UInt32
+    /// Where the data after the first 8 octets is in the batch, and its size.
+    let offset: Int
+    let byteCount: Int
+
+    /// The place after its last octet.
+    var end: Int { offset + byteCount }
+
+    /// Reads the command at a place; nil if it is malformed or incomplete.
+    @inline(__always)
+    init?(_ batch: UnsafeRawBufferPointer, at place: Int) {
+        var reader = ByteReader(batch, at: place)
+        guard let rawKind = reader.uint8(), let kind = QuorumBatch.Kind(rawValue: rawKind), let flags = reader.uint8(),
+            let small = reader.uint16(), let size = reader.uint32()
+        else { return nil }
+        (self.kind, self.flags, self.small, self.size) = (kind, flags, small, size)
+        offset = place + QuorumBatch.commandBytes
+        switch kind {
+        case .enqueue: byteCount = Int(size) + (flags & QuorumBatch.Flags.expires != 0 ? 8 : 0)
+        case .attach: byteCount = 12 + Int(small)
+        case .detach, .end: byteCount = flags & QuorumBatch.Flags.delivered != 0 ? 16 : 8
+        case .get, .nodeDown, .deadLettersTaken: byteCount = 8
+        case .settle: byteCount = 8 + Int(size) * QuorumBatch.rangeBytes
+        case .prepare: byteCount = 16 + Int(size) * QuorumBatch.rangeBytes
+        case .abort: byteCount = PreparedName.byteCount
+        case .limit: byteCount = QuorumLimits.byteCount
+        case .purge, .tick, .deleteIf: byteCount = 0
+        case .transactions: byteCount = Int(size)
+        }
+        guard batch.count - offset >= byteCount else { return nil }
+    }
+
+    /// The first field of the command's data: a consumer, an incarnation, a lifetime or a dead letter's number.
+    @inline(__always)
+    func number(_ batch: UnsafeRawBufferPointer) -> UInt64 { batch.dropFirst(offset).firstNumber ?? 0 }
+
+    /// Reads the fields behind the first one. `init` has checked that they are there.
+    @inline(__always)
+    private func laterFields(_ batch: UnsafeRawBufferPointer, skipping bytes: Int = 0) -> ByteReader {
+        ByteReader(batch, at: offset + 8 + bytes)
+    }
+
+    /// The fields of an `attach` behind its consumer.
+    func priorityAndTag(_ batch: UnsafeRawBufferPointer) -> (priority: Int32, tag: [UInt8]) {
+        var reader = laterFields(batch)
+        return (Int32(bitPattern: reader.uint32() ?? 0), Array(reader.rest.prefix(Int(small))))
+    }
+
+    /// The transaction of a `prepare`.
+    func transaction(_ batch: UnsafeRawBufferPointer) -> UInt64 {
+        laterFields(batch, skipping: Int(size) * QuorumBatch.rangeBytes).rest.firstNumber ?? 0
+    }
+
+    /// The last sequence that has reached the client of a consumer that is detached or ends. In logs of earlier versions
+    /// all count.
+    func lastDelivered(_ batch: UnsafeRawBufferPointer) -> UInt64 {
+        flags & QuorumBatch.Flags.delivered != 0 ? laterFields(batch).rest.firstNumber ?? 0 : .max
+    }
+
+    /// The encoded limits of a `limit` command.
+    func limits(_ batch: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+        UnsafeRawBufferPointer(rebasing: batch[offset..<offset + QuorumLimits.byteCount])
+    }
+
+    // MARK: Enqueue
+
+    var messageOffset: Int { flags & QuorumBatch.Flags.expires != 0 ? offset + 8 : offset }
+
+    func message(_ batch: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+        UnsafeRawBufferPointer(rebasing: batch[messageOffset..<messageOffset + Int(size)])
+    }
+
+    /// The size of the message's body. The message must have been checked.
+    @inline(__always)
+    func bodyBytes(_ batch: UnsafeRawBufferPointer) -> UInt32 {
+        MessageRecord.bodyBytes(journaled: batch.dropFirst(messageOffset))
+    }
+
+    // MARK: Settlements
+
+    /// One range of sequences; nil if it is invalid.
+    @inline(__always)
+    func range(_ batch: UnsafeRawBufferPointer, _ index: Int) -> ClosedRange<UInt64>? {
+        var reader = laterFields(batch, skipping: index * QuorumBatch.rangeBytes)
+        guard let first = reader.uint64(), let count = reader.uint32(), count > 0, first > 0,
+            first < QuorumBatch.numberLimit
+        else { return nil }
+        return first...first + UInt64(count) - 1
+    }
+
+    /// Whether the command is valid and may come from this sender.
+    @inline(__always)
+    func isPlausible(_ batch: UnsafeRawBufferPointer, ofLeader: Bool) -> Bool {
+        switch kind {
+        case .enqueue:
+            guard !ofLeader, let shape = MessageRecord.shape(journaled: message(batch)) else { return false }
+            return !shape.isChunked
+        case .attach: return !ofLeader && small <= 255
+        case .settle:
+            guard !ofLeader, QuorumSettlement(rawValue: flags) != nil else { return false }
+            for index in 0..<Int(size) where range(batch, index) == nil { return false }
+            return true
+        case .detach, .end, .get, .purge, .deleteIf, .abort: return !ofLeader
+        case .prepare: return !ofLeader && hasAscendingRanges(batch)
+        case .transactions: return !ofLeader && hasPlausibleItems(batch)
+        case .nodeDown, .tick, .deadLettersTaken: return ofLeader
+        case .limit: return ofLeader && QuorumLimits(limits(batch)) != nil
+        }
+    }
+}
+
+extension QuorumBatchHeader {
+    /// Whether the batch contains exactly its commands, all of them valid.
+    func isFollowedByCommands(_ batch: UnsafeRawBufferPointer) -> Bool {
+        var place = QuorumBatch.headerBytes
+        for _ in 0..<count {
+            guard let command = QuorumCommand(batch, at: place), command.isPlausible(batch, ofLeader: node == 0) else {
+                return false
+            }
+            place = command.end
+        }
+        return place == batch.count
+    }
+}

@@ -1,0 +1,121 @@
+internal import WarrenBasics
+
+/// The limits of a quorum queue, from its arguments and its policy. They are the same on every member: the queue begins
+/// with those of its declaration, and others come through its log (`QuorumBatch.limit`).
+struct QuorumLimits: Hashable {
+    /// Most ready messages.
+    var maxLength: Int?
+    /// Most bytes of ready bodies.
+    var maxBytes: Int?
+    /// Over a length limit new messages are refused; otherwise the oldest messages are dropped.
+    var rejectsPublishes = false
+    /// Milliseconds that messages live.
+    var messageTTL: UInt64?
+    /// How often a message may come back (RabbitMQ, "Quorum Queues": poison message handling).
+    var deliveryLimit: UInt32?
+    /// Whether messages that are dropped go to a dead-letter exchange.
+    var deadLetters = false
+    /// Whether dead letters stay until a queue takes them. They count for the length limit meanwhile.
+    var keepsDeadLetters = false
+    /// Whether only one consumer at a time gets deliveries. It never changes.
+    var hasSingleActiveConsumer = false
+    /// How far the leader that chose these limits had applied the cluster's metadata; 0 on a single node. A later leader
+    /// may lag behind, and must not bring back earlier limits.
+    var metadataIndex: UInt64 = 0
+
+    /// Whether the limits are not final yet. Meanwhile no message overflows or is delivered too often.
+    var isSuspended = false
+
+    /// Whether the length is limited at all.
+    var limitsLength: Bool { maxLength != nil || maxBytes != nil }
+
+    /// Whether a queue of this length is over a limit.
+    func isOver(count: Int, bytes: Int) -> Bool {
+        if let maxLength, count > maxLength { return true }
+        if let maxBytes, bytes > maxBytes { return true }
+        return false
+    }
+}
+
+extension QuorumLimits {
+    /// Octets of the encoding:
+    ///
+    ///     0   flags            2 octets   which of the numbers there are, and the switches
+    ///     2   metadata index   6 octets
+    ///     8   numbers          8 octets each
+    static let byteCount = 40
+    private static let flagBits: UInt64 = 16
+    private static var numbers: [(flag: UInt64, path: WritableKeyPath<QuorumLimits, UInt64?>)] {
+        [(1, \.lengthNumber), (2, \.bytesNumber), (4, \.messageTTL), (8, \.deliveryNumber)]
+    }
+    /// Until version 0.1 `deadLetters` had the flag 32. That one must not count any more: messages that were dropped
+    /// under it had been dead-lettered at once.
+    private static var switches: [(flag: UInt64, path: WritableKeyPath<QuorumLimits, Bool>)] {
+        [
+            (16, \.rejectsPublishes), (64, \.deadLetters), (128, \.hasSingleActiveConsumer), (256, \.keepsDeadLetters),
+            (512, \.isSuspended),
+        ]
+    }
+
+    private var lengthNumber: UInt64? {
+        get { maxLength.map { UInt64($0) } }
+        set { maxLength = newValue.map { Int(clamping: $0) } }
+    }
+
+    private var bytesNumber: UInt64? {
+        get { maxBytes.map { UInt64($0) } }
+        set { maxBytes = newValue.map { Int(clamping: $0) } }
+    }
+
+    private var deliveryNumber: UInt64? {
+        get { deliveryLimit.map { UInt64($0) } }
+        set { deliveryLimit = newValue.map { UInt32(clamping: $0) } }
+    }
+
+    /// Encodes the limits for batches and snapshots, little-endian.
+    func append(to bytes: inout [UInt8]) {
+        var flags: UInt64 = 0
+        for (flag, path) in Self.switches where self[keyPath: path] { flags |= flag }
+        for (flag, path) in Self.numbers where self[keyPath: path] != nil { flags |= flag }
+        bytes.appendNumber(flags | metadataIndex << Self.flagBits)
+        for (_, path) in Self.numbers { bytes.appendNumber(self[keyPath: path] ?? 0) }
+    }
+
+    /// Nil if the bytes are malformed.
+    init?(_ bytes: UnsafeRawBufferPointer) {
+        var reader = ByteReader(bytes)
+        guard bytes.count == Self.byteCount, let flags = reader.uint64(), UInt16(truncatingIfNeeded: flags) < 1024
+        else { return nil }
+        metadataIndex = flags >> Self.flagBits
+        for (flag, path) in Self.numbers {
+            let number = reader.uint64()
+            if flags & flag != 0 { self[keyPath: path] = number }
+        }
+        for (flag, path) in Self.switches { self[keyPath: path] = flags & flag != 0 }
+    }
+}
+
+/// Counts what has happened to the messages of a quorum queue since it was declared.
+struct QuorumTotals: Hashable {
+    var enqueued: UInt64 = 0
+    var refused: UInt64 = 0
+    var delivered: UInt64 = 0
+    /// To consumers without acknowledgement.
+    var deliveredNoAck: UInt64 = 0
+    var got: UInt64 = 0
+    var gotNoAck: UInt64 = 0
+    var gotEmpty: UInt64 = 0
+    /// Deliveries, `basic.get` included, of messages that had been delivered before.
+    var redelivered: UInt64 = 0
+    var acked: UInt64 = 0
+    /// Dropped or dead-lettered messages. Purged messages do not count.
+    var dropped: UInt64 = 0
+
+    /// All counters, in the order that snapshots use.
+    static var fields: [WritableKeyPath<QuorumTotals, UInt64>] {
+        [
+            \.enqueued, \.refused, \.delivered, \.deliveredNoAck, \.got, \.gotNoAck, \.gotEmpty, \.redelivered,
+            \.acked, \.dropped,
+        ]
+    }
+}

@@ -1,0 +1,96 @@
+internal import WarrenBasics
+
+/// Names the deliveries that a quorum queue keeps for a transaction of a node.
+///
+///     0   incarnation      8 octets   of the node
+///     8   number           8 octets   unique in the incarnation
+struct PreparedName: Hashable {
+    static let byteCount = 16
+
+    let incarnation: UInt64
+    let number: UInt64
+
+    func append(to bytes: inout [UInt8]) {
+        bytes.appendNumber(incarnation)
+        bytes.appendNumber(number)
+    }
+}
+
+extension PreparedName {
+    /// Nil if the bytes are malformed.
+    init?(_ bytes: UnsafeRawBufferPointer) {
+        var reader = ByteReader(bytes)
+        guard let incarnation = reader.uint64(), let number = reader.uint64()
+        else { return nil }
+        self.init(incarnation: incarnation, number: number)
+    }
+}
+
+/// Two-phase commit of the deliveries that a transaction settles. First the queue takes them from their consumer and
+/// keeps them, even if the consumer or its node ends (prepare). When the transaction is durable on its node, the node
+/// tells the queue, if necessary after a restart (`QuorumOutboxItem`). If the transaction was not committed, the deliveries
+/// are requeued (abort).
+extension QuorumBatch {
+    /// Asks the queue to keep deliveries of a consumer for a transaction. The answer says how many of them are missing.
+    mutating func prepare(_ number: UInt64, _ consumer: UInt64, _ ranges: some Collection<ClosedRange<UInt64>>) {
+        begin(.prepare)
+        write(ranges, of: consumer)
+        append(number)
+    }
+
+    /// Requeues the deliveries that were kept for a transaction that was not committed.
+    mutating func abort(_ name: PreparedName) {
+        begin(.abort)
+        append(name.incarnation)
+        append(name.number)
+    }
+}
+
+extension QuorumCommand {
+    /// Whether all ranges are valid and in ascending order.
+    func hasAscendingRanges(_ batch: UnsafeRawBufferPointer) -> Bool {
+        var last: UInt64 = 0
+        for index in 0..<Int(size) {
+            guard let range = range(batch, index), range.lowerBound > last else { return false }
+            last = range.upperBound
+        }
+        return true
+    }
+}
+
+extension QuorumMachine {
+    mutating func prepare(
+        _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, _ number: UInt64, of origin: QuorumOrigin,
+        effects: inout QuorumEffects
+    ) {
+        let transaction = command.transaction(bytes)
+        let prepared = QuorumConsumer(
+            node: origin.node, incarnation: origin.incarnation, id: transaction, isAutomaticAck: false, isForGets: true)
+        let consumer = origin.consumer(command.number(bytes))
+        var missing: UInt64 = 0
+        for index in 0..<Int(command.size) {
+            guard let range = command.range(bytes, index) else { continue }
+            missing += UInt64(range.count)
+            var next = range.lowerBound
+            while let entry = consumer?.held.popFirst(from: &next, through: range.upperBound) {
+                prepared.held.append(entry, next - 1)
+                prepared.nextSequence = next
+                missing -= 1
+            }
+        }
+        if prepared.held.count > 0 { origin.prepared.append(prepared) }
+        answer(number, of: origin, .prepared, missing, effects: &effects)
+        if let consumer { enterRotation(consumer) }
+    }
+
+    /// Settles the deliveries that were kept for a transaction. If the name is unknown, they have been settled before.
+    mutating func commit(_ name: PreparedName, _ how: QuorumSettlement, of origin: QuorumOrigin) {
+        guard let prepared = origin.removePrepared(name) else { return }
+        var next: UInt64 = 0
+        while let entry = prepared.held.popFirst(from: &next, through: .max) { settle(entry, how, toEnd: false) }
+    }
+
+    mutating func abort(_ name: PreparedName, of origin: QuorumOrigin) {
+        if let prepared = origin.removePrepared(name) { end(prepared) }
+    }
+}

@@ -1,0 +1,184 @@
+internal import DequeModule
+internal import WarrenBasics
+
+/// The whole state of a quorum queue as bytes: the same state makes the same bytes on every member.
+///
+/// Sizes are in octets; numbers are little-endian. A list is its length 4 and its elements.
+///
+///     snapshot      format 4 | limits 40 | the log's time 8 | each total 8 | list of nodes | rotation
+///                   | succession, only with a single active consumer | last dead letter that has arrived 8
+///                   | messages that came back 8 | other ready messages 8 | dead letters 8 | these messages
+///     node          number 4 | incarnation 8 | next command 8 | floor 8 | last transaction 8
+///                   | list of answers | list of consumers | list of transactions
+///     answer        command 8 | kind 1 (0: a refused publish) | value 8 | second value 8
+///     consumer      id 8 | next sequence 8 | prefetch 4 | priority 4 | flags 1 | size of the tag 1 | tag
+///                   | held deliveries 8 | of each: sequence 8, message
+///     transaction   incarnation 8 | the fields of a consumer
+///     rotation, succession   list of: node 4 | consumer's id 8
+///     message       size 4 | delivery count 4 | expiry 8 | flags 4 | its bytes in the format of the journal
+enum QuorumSnapshot {
+    static let format: UInt32 = 2
+    /// This older format has neither dead letters nor transactions. The number of the other ready messages comes after
+    /// the messages that came back.
+    static let formerFormat: UInt32 = 1
+    static let entryBytes = 20
+    static let originBytes = 44
+    static let answerBytes = 25
+    static let consumerBytes = 48
+    /// Restored messages lie together in pieces of about this size.
+    static let pieceBytes = 65_536
+
+    enum ConsumerFlags {
+        static let exclusive: UInt8 = 1
+        static let automaticAck: UInt8 = 2
+        static let forGets: UInt8 = 4
+        static let cancelled: UInt8 = 8
+    }
+}
+
+/// Why bytes cannot be read as a snapshot.
+struct QuorumSnapshotError: Error, Hashable {
+    let what: String
+}
+
+extension QuorumMachine {
+    /// Encodes the whole state.
+    func snapshot() -> [UInt8] {
+        var bytes: [UInt8] = []
+        var writer = QuorumSnapshotWriter()
+        _ = writer.write(self, atMost: .max, to: &bytes)
+        return bytes
+    }
+
+    /// Everything except the messages. `holders` gets the consumers with deliveries, and where these belong.
+    fileprivate func appendHead(to bytes: inout [UInt8], _ holders: inout [QuorumSnapshotWriter.Holder]) {
+        bytes.appendNumber(QuorumSnapshot.format)
+        limits.append(to: &bytes)
+        bytes.appendNumber(now)
+        for field in QuorumTotals.fields { bytes.appendNumber(totals[keyPath: field]) }
+        bytes.appendNumber(UInt32(origins.count))
+        for origin in origins { append(origin, to: &bytes, &holders) }
+        appendNames(of: rotation.filter { !$0.isCancelled }, to: &bytes)
+        if limits.hasSingleActiveConsumer { appendNames(of: succession, to: &bytes) }
+        bytes.appendNumber(deadLettersTaken)
+        for count in [returned.count, ready.count, deadLetters.count] { bytes.appendNumber(UInt64(count)) }
+    }
+
+    private func appendNames(of consumers: some Collection<QuorumConsumer>, to bytes: inout [UInt8]) {
+        bytes.appendNumber(UInt32(consumers.count))
+        // order-free: a deque
+        for consumer in consumers {
+            bytes.appendNumber(consumer.node)
+            bytes.appendNumber(consumer.id)
+        }
+    }
+
+    private func append(
+        _ origin: QuorumOrigin, to bytes: inout [UInt8], _ holders: inout [QuorumSnapshotWriter.Holder]
+    ) {
+        bytes.appendNumber(origin.node)
+        bytes.appendNumber(origin.incarnation)
+        bytes.appendNumber(origin.next)
+        bytes.appendNumber(origin.floor)
+        bytes.appendNumber(origin.lastTransaction)
+        bytes.appendNumber(UInt32(origin.stored.count))
+        for answer in origin.stored {
+            bytes.appendNumber(answer.number)
+            bytes.append(answer.kind?.rawValue ?? 0)
+            bytes.appendNumber(answer.value)
+            bytes.appendNumber(answer.second)
+        }
+        bytes.appendNumber(UInt32(origin.consumers.count))
+        // order-free: an array
+        for consumer in origin.consumers { append(consumer, to: &bytes, &holders) }
+        bytes.appendNumber(UInt32(origin.prepared.count))
+        for prepared in origin.prepared {
+            bytes.appendNumber(prepared.incarnation)
+            append(prepared, to: &bytes, &holders)
+        }
+    }
+
+    private func append(
+        _ consumer: QuorumConsumer, to bytes: inout [UInt8], _ holders: inout [QuorumSnapshotWriter.Holder]
+    ) {
+        typealias Flags = QuorumSnapshot.ConsumerFlags
+        bytes.appendNumber(consumer.id)
+        bytes.appendNumber(consumer.nextSequence)
+        bytes.appendNumber(consumer.prefetch)
+        bytes.appendNumber(consumer.priority)
+        bytes.append(
+            (consumer.isExclusive ? Flags.exclusive : 0) | (consumer.isAutomaticAck ? Flags.automaticAck : 0)
+                | (consumer.isForGets ? Flags.forGets : 0) | (consumer.isCancelled ? Flags.cancelled : 0))
+        bytes.append(UInt8(truncatingIfNeeded: consumer.tag.count))
+        bytes.append(contentsOf: consumer.tag)
+        bytes.appendNumber(UInt64(consumer.held.count))
+        if consumer.held.count > 0 { holders.append((bytes.count, consumer)) }
+    }
+
+    fileprivate func append(_ entry: QuorumEntry, to bytes: inout [UInt8]) {
+        bytes.appendNumber(entry.byteCount)
+        bytes.appendNumber(entry.deliveryCount)
+        bytes.appendNumber(entry.expiry)
+        bytes.appendNumber(entry.flags)
+        batches.withBytes(of: entry) { bytes.append(contentsOf: $0) }
+    }
+}
+
+/// Writes a machine's snapshot part by part. The machine must not change meanwhile.
+struct QuorumSnapshotWriter {
+    /// A consumer with deliveries, and the place in the head where these belong.
+    fileprivate typealias Holder = (place: Int, consumer: QuorumConsumer)
+
+    /// Everything except the messages, and how much of it is written.
+    private var head: [UInt8] = []
+    private var headWritten = 0
+    private var holders: [Holder] = []
+    /// The consumer whose deliveries are written next, and the first sequence that is not written yet.
+    private var holder = 0
+    private var sequence: UInt64 = 0
+    /// Messages written so far: those that came back, the others that are ready, dead letters.
+    private var count = 0
+
+    /// Appends about `limit` bytes; returns whether the snapshot is complete.
+    mutating func write(_ machine: borrowing QuorumMachine, atMost limit: Int, to bytes: inout [UInt8]) -> Bool {
+        if head.isEmpty {
+            // Reserves room for the whole snapshot, so that it is not copied as it grows.
+            bytes.reserveCapacity(machine.liveBytes + 1024)
+            machine.appendHead(to: &head, &holders)
+        }
+        let end = limit < .max - bytes.count ? bytes.count + limit : .max
+        while holder < holders.count {
+            writeHead(through: holders[holder].place, to: &bytes)
+            while let held = holders[holder].consumer.held.first(from: sequence) {
+                guard bytes.count < end else { return false }
+                bytes.appendNumber(held.sequence)
+                machine.append(held.entry, to: &bytes)
+                sequence = held.sequence + 1
+            }
+            holder += 1
+            sequence = 0
+        }
+        writeHead(through: head.count, to: &bytes)
+        let returned = machine.returned.count
+        let dropped = returned + machine.ready.count
+        let all = dropped + machine.deadLetters.count
+        while count < all, bytes.count < end {
+            let entry =
+                if count < returned {
+                    machine.returned[count]
+                } else if count < dropped {
+                    machine.ready[count - returned]
+                } else {
+                    machine.deadLetters[count - dropped]
+                }
+            machine.append(entry, to: &bytes)
+            count += 1
+        }
+        return count == all
+    }
+
+    private mutating func writeHead(through place: Int, to bytes: inout [UInt8]) {
+        bytes += head[headWritten..<place]
+        headWritten = place
+    }
+}

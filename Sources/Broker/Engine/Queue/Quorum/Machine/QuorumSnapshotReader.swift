@@ -1,0 +1,225 @@
+internal import DequeModule
+internal import WarrenBasics
+
+extension QuorumMachine {
+    /// Restores the state from a snapshot. Throws if the bytes are malformed.
+    init(snapshot: [UInt8]) throws(QuorumSnapshotError) {
+        self.init(limits: QuorumLimits())
+        try snapshot.withUnsafeBufferPointer { bytes throws(QuorumSnapshotError) in
+            try restore(from: UnsafeRawBufferPointer(bytes))
+        }
+    }
+
+    private mutating func restore(from snapshot: UnsafeRawBufferPointer) throws(QuorumSnapshotError) {
+        var reader = QuorumSnapshotReader(snapshot)
+        let format = try reader.number(UInt32.self)
+        guard format == QuorumSnapshot.format || format == QuorumSnapshot.formerFormat else {
+            throw reader.error("another format")
+        }
+        let bytes = try reader.bytes(QuorumLimits.byteCount)
+        guard let limits = QuorumLimits(bytes) else { throw reader.error("the limits") }
+        self.limits = limits
+        now = try reader.number()
+        for field in QuorumTotals.fields { totals[keyPath: field] = try reader.number() }
+        let isFormer = format == QuorumSnapshot.formerFormat
+        for _ in 0..<(try reader.number(UInt32.self)) { try readOrigin(&reader, isFormer: isFormer) }
+        guard exclusiveCount == 0 || consumerCount == 1 else { throw reader.error("an exclusive consumer not alone") }
+        try readRotation(&reader)
+        if !isFormer { deadLettersTaken = try reader.number() }
+        guard deadLettersTaken < QuorumBatch.numberLimit else { throw reader.error("a dead letter's number") }
+        let returnedCount: UInt64 = try reader.number()
+        var readyCount: UInt64 = try isFormer ? 0 : reader.number()
+        let deadCount: UInt64 = try isFormer ? 0 : reader.number()
+        for _ in 0..<returnedCount { returned.append(try readReady(&reader)) }
+        if isFormer { readyCount = try reader.number() }
+        for _ in 0..<readyCount { ready.append(try readReady(&reader)) }
+        for _ in 0..<deadCount { try readDeadLetter(&reader) }
+        reader.finish(&batches)
+        guard reader.isAtEnd else { throw reader.error("more bytes than it has parts") }
+    }
+
+    private mutating func readOrigin(
+        _ reader: inout QuorumSnapshotReader, isFormer: Bool
+    ) throws(QuorumSnapshotError) {
+        let node: UInt32 = try reader.number()
+        let incarnation: UInt64 = try reader.number()
+        let next: UInt64 = try reader.number()
+        let floor: UInt64 = try reader.number()
+        let lastTransaction: UInt64 = try reader.number()
+        var stored: Deque<QuorumOrigin.Stored> = []
+        for _ in 0..<(try reader.number(UInt32.self)) {
+            let number: UInt64 = try reader.number()
+            let raw: UInt8 = try reader.number()
+            let kind = QuorumAnswer(rawValue: raw)
+            guard kind != nil || raw == 0 else { throw reader.error("an unknown answer") }
+            stored.append(
+                QuorumOrigin.Stored(
+                    number: number, kind: kind, value: try reader.number(), second: try reader.number()))
+        }
+        guard node > origins.last?.node ?? 0,
+            let origin = QuorumOrigin(
+                node: node, incarnation: incarnation, next: next, floor: floor, lastTransaction: lastTransaction,
+                stored: stored)
+        else { throw reader.error("a node out of order, or its answers") }
+        origins.append(origin)
+        for _ in 0..<(try reader.number(UInt32.self)) {
+            let consumer = try readConsumer(of: origin.node, origin.incarnation, &reader)
+            if let before = origin.consumers.last, before.id >= consumer.id {
+                throw reader.error("a consumer out of order")
+            }
+            origin.add(consumer)
+            guard consumer.isListed else { continue }
+            consumerCount += 1
+            if consumer.isExclusive { exclusiveCount += 1 }
+        }
+        guard !isFormer else { return }
+        for _ in 0..<(try reader.number(UInt32.self)) {
+            let incarnation: UInt64 = try reader.number()
+            let prepared = try readConsumer(of: origin.node, incarnation, &reader)
+            guard prepared.isForGets, incarnation <= origin.incarnation else { throw reader.error("a transaction") }
+            origin.prepared.append(prepared)
+        }
+    }
+
+    private mutating func readConsumer(
+        of node: UInt32, _ incarnation: UInt64, _ reader: inout QuorumSnapshotReader
+    ) throws(QuorumSnapshotError) -> QuorumConsumer {
+        typealias Flags = QuorumSnapshot.ConsumerFlags
+        let id: UInt64 = try reader.number()
+        let nextSequence: UInt64 = try reader.number()
+        guard nextSequence >= 1, nextSequence <= QuorumBatch.numberLimit else { throw reader.error("a sequence") }
+        let prefetch: UInt32 = try reader.number()
+        let priority: Int32 = try reader.number()
+        let flags: UInt8 = try reader.number()
+        let tag = try reader.bytes(Int(try reader.number(UInt8.self)))
+        let consumer = QuorumConsumer(
+            node: node, incarnation: incarnation, id: id, tag: Array(tag), prefetch: prefetch,
+            isExclusive: flags & Flags.exclusive != 0, isAutomaticAck: flags & Flags.automaticAck != 0,
+            priority: priority, isForGets: flags & Flags.forGets != 0)
+        consumer.isCancelled = flags & Flags.cancelled != 0
+        consumer.nextSequence = nextSequence
+        var before: UInt64 = 0
+        for _ in 0..<(try reader.number(UInt64.self)) {
+            let sequence: UInt64 = try reader.number()
+            guard sequence > before, sequence < nextSequence else { throw reader.error("a delivery out of order") }
+            before = sequence
+            let entry = try readEntry(&reader)
+            guard entry.dropReason == nil else { throw reader.error("a dead letter in a consumer's hands") }
+            consumer.held.append(entry, sequence)
+            unackedCount += 1
+            unackedBytes += Int(entry.bodyBytes)
+        }
+        return consumer
+    }
+
+    private mutating func readRotation(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) {
+        rotation = try readNames(&reader)
+        if limits.hasSingleActiveConsumer {
+            succession = try readNames(&reader)
+            guard succession.count == consumerCount else { throw reader.error("a consumer left out of the succession") }
+        }
+        for consumer in rotation { consumer.isInRotation = true }
+        for origin in origins {
+            // order-free: an array
+            for consumer in origin.consumers where consumer.isInRotation != (isActive(consumer) && consumer.hasCredit) {
+                throw reader.error("a rotation of others than the consumers with credit")
+            }
+        }
+    }
+
+    /// Reads a list of consumers that are not cancelled, each named once.
+    private func readNames(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) -> Deque<QuorumConsumer> {
+        var named = Deque<QuorumConsumer>()
+        var seen: Set<ObjectIdentifier> = []
+        for _ in 0..<(try reader.number(UInt32.self)) {
+            let node: UInt32 = try reader.number()
+            let id: UInt64 = try reader.number()
+            guard let consumer = origin(node)?.consumer(id), consumer.isListed,
+                seen.insert(ObjectIdentifier(consumer)).inserted
+            else { throw reader.error("a list of others than its consumers") }
+            named.append(consumer)
+        }
+        return named
+    }
+
+    private mutating func readReady(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) -> QuorumEntry {
+        let entry = try readEntry(&reader)
+        guard entry.dropReason == nil else { throw reader.error("a dead letter among the others") }
+        readyBytes += Int(entry.bodyBytes)
+        return entry
+    }
+
+    private mutating func readDeadLetter(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) {
+        let entry = try readEntry(&reader)
+        guard entry.dropReason != nil, entry.expiry == QuorumEntry.never else { throw reader.error("a dead letter") }
+        deadLetters.append(entry)
+        deadLetterBytes += Int(entry.bodyBytes)
+    }
+
+    private mutating func readEntry(_ reader: inout QuorumSnapshotReader) throws(QuorumSnapshotError) -> QuorumEntry {
+        let entry = try reader.entry(&batches)
+        messageBytes += Int(entry.byteCount)
+        if entry.expiry != QuorumEntry.never { hasExpiring = true }
+        return entry
+    }
+}
+
+/// A `ByteReader` whose errors name their place, and that puts a snapshot's messages into new batches.
+private struct QuorumSnapshotReader {
+    private let size: Int
+    private var reader: ByteReader
+    /// The batch that is being filled with messages, and its slot in the table, which stays empty until the batch is
+    /// full.
+    private var piece: [UInt8] = []
+    private var slot: UInt32?
+
+    init(_ snapshot: UnsafeRawBufferPointer) { (size, reader) = (snapshot.count, ByteReader(snapshot)) }
+
+    var isAtEnd: Bool { reader.remaining == 0 }
+
+    func error(_ what: String) -> QuorumSnapshotError {
+        QuorumSnapshotError(what: "\(what), before octet \(size - reader.remaining)")
+    }
+
+    mutating func bytes(_ count: Int) throws(QuorumSnapshotError) -> UnsafeRawBufferPointer {
+        guard let bytes = reader.bytes(count) else { throw error("it ends too early") }
+        return bytes
+    }
+
+    mutating func number<Number: FixedWidthInteger & BitwiseCopyable>(
+        _ type: Number.Type = Number.self
+    ) throws(QuorumSnapshotError) -> Number {
+        guard let number: Number = reader.integer(.little) else { throw error("it ends too early") }
+        return number
+    }
+
+    mutating func entry(_ table: inout QuorumBatchTable) throws(QuorumSnapshotError) -> QuorumEntry {
+        let size: UInt32 = try number()
+        let deliveryCount: UInt32 = try number()
+        let expiry: UInt64 = try number()
+        let flags: UInt32 = try number()
+        let message = try bytes(Int(size))
+        guard let shape = MessageRecord.shape(journaled: message), !shape.isChunked else {
+            throw error("a message that is none")
+        }
+        if !piece.isEmpty, piece.count + message.count > QuorumSnapshot.pieceBytes { finish(&table) }
+        let slot = self.slot ?? table.addEmpty()
+        self.slot = slot
+        table.retain(slot)
+        let entry = QuorumEntry(
+            batch: slot, offset: UInt32(piece.count), byteCount: size, bodyBytes: UInt32(shape.bodyBytes),
+            expiry: expiry, deliveryCount: deliveryCount, flags: flags)
+        guard entry.isPlausible else { throw error("a message with other flags") }
+        piece += message
+        return entry
+    }
+
+    /// The batch is complete: puts it into the table.
+    mutating func finish(_ table: inout QuorumBatchTable) {
+        guard let slot else { return }
+        table.fill(slot, with: piece)
+        table.release(slot)
+        piece = []
+        self.slot = nil
+    }
+}

@@ -1,0 +1,158 @@
+internal import WarrenBasics
+
+/// One item of a transaction in the log of a quorum queue.
+///
+///     0   transaction      8 octets
+///     8   lifetime         8 octets   milliseconds until the message expires, all ones for never
+///     16  flags            4 octets   `OutboxFlags`
+///     20  size             4 octets   of the rest
+///     24  the message, or for a settlement the `PreparedName` of the deliveries
+///
+/// A command contains whole transactions, in the order of their numbers. These grow with every transaction of a node,
+/// also after a restart. The queue remembers the last number of each node and skips transactions that come again.
+struct QuorumOutboxItem {
+    static let headerBytes = 24
+
+    let transaction: UInt64
+    let isPersistent: Bool
+    let lifetime: UInt64?
+    /// Whether a full queue may refuse the message.
+    let isDeadLetter: Bool
+    /// How the deliveries kept for the transaction are settled; nil for a message.
+    private(set) var settlement: QuorumSettlement?
+    /// The place and size of the message in the batch.
+    private(set) var offset = 0
+    private(set) var byteCount = 0
+
+    /// The place after its last octet.
+    var end: Int { offset + byteCount }
+
+    init(transaction: UInt64, isPersistent: Bool, lifetime: UInt64?, isDeadLetter: Bool = false) {
+        self.isDeadLetter = isDeadLetter
+        self.transaction = transaction
+        self.isPersistent = isPersistent
+        self.lifetime = lifetime
+    }
+
+    /// Reads the item at a place in a batch, and nothing from `end` on; nil if it is malformed or incomplete.
+    init?(_ batch: UnsafeRawBufferPointer, at place: Int, before end: Int) {
+        var reader = ByteReader(batch, at: place)
+        guard end <= batch.count, let transaction = reader.uint64(), let lifetime = reader.uint64(),
+            let flags = reader.uint32().flatMap(OutboxFlags.init), let size = reader.uint32(), transaction > 0,
+            transaction < QuorumBatch.numberLimit, flags.settlement == nil || size == PreparedName.byteCount
+        else { return nil }
+        self.init(
+            transaction: transaction, isPersistent: flags.isPersistent, lifetime: lifetime == .max ? nil : lifetime,
+            isDeadLetter: flags.isDeadLetter)
+        (settlement, offset, byteCount) = (flags.settlement, place + Self.headerBytes, Int(size))
+        guard end - offset >= byteCount else { return nil }
+    }
+
+    func message(_ batch: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+        UnsafeRawBufferPointer(rebasing: batch[offset..<end])
+    }
+}
+
+extension QuorumBatch {
+    /// Appends transactions, whose messages `body` adds.
+    mutating func transactions(_ body: (inout QuorumBatch) -> Void) {
+        begin(.transactions, flags: Flags.keepsOldest)
+        let start = bytes.count
+        body(&self)
+        let size = UInt32(truncatingIfNeeded: bytes.count - start)
+        patch(size, at: start - 4)
+    }
+
+    /// Adds a message in the format of the journal.
+    mutating func add(_ item: QuorumOutboxItem, _ message: UnsafeRawBufferPointer) {
+        append(item.transaction)
+        append(item.lifetime ?? .max)
+        append(OutboxFlags(isPersistent: item.isPersistent, isDeadLetter: item.isDeadLetter).rawValue)
+        append(UInt32(truncatingIfNeeded: message.count))
+        append(message)
+    }
+
+    /// Adds the commit of a transaction for which deliveries are kept.
+    mutating func add(_ transaction: UInt64, settling name: PreparedName, _ how: QuorumSettlement) {
+        append(transaction)
+        append(UInt64.max)
+        append(OutboxFlags(settlement: how).rawValue)
+        append(UInt32(PreparedName.byteCount))
+        append(name.incarnation)
+        append(name.number)
+    }
+}
+
+extension QuorumCommand {
+    /// Whether all items are valid and their transactions in order.
+    func hasPlausibleItems(_ batch: UnsafeRawBufferPointer) -> Bool {
+        var place = offset
+        var last: UInt64 = 0
+        while place < end {
+            guard let item = QuorumOutboxItem(batch, at: place, before: end), item.transaction >= last else {
+                return false
+            }
+            if item.settlement == nil {
+                guard let shape = MessageRecord.shape(journaled: item.message(batch)), !shape.isChunked else {
+                    return false
+                }
+            }
+            last = item.transaction
+            place = item.end
+        }
+        return true
+    }
+}
+
+extension QuorumMachine {
+    /// Adds the messages of transactions that have not been applied yet. A client's messages are committed already:
+    /// they take a queue that refuses publishes above its limit. Such a queue refuses dead letters, because those could grow
+    /// it without end.
+    mutating func enqueueTransactions(
+        _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, of origin: QuorumOrigin, slot: UInt32,
+        effects: inout QuorumEffects
+    ) {
+        let applied = origin.lastTransaction
+        var place = command.offset
+        var added = 0
+        while place < command.end, let item = QuorumOutboxItem(bytes, at: place, before: command.end) {
+            place = item.end
+            guard item.transaction > applied else { continue }
+            origin.lastTransaction = item.transaction
+            if let how = item.settlement {
+                if let name = PreparedName(item.message(bytes)) { commit(name, how, of: origin) }
+                continue
+            }
+            let bodyBytes = MessageRecord.bodyBytes(journaled: item.message(bytes))
+            if item.isDeadLetter, !limits.isSuspended {
+                // Waiting consumers make room first.
+                serve(effects: &effects)
+                guard !refuses(bodyBytes: Int(bodyBytes)) else {
+                    totals.refused &+= 1
+                    continue
+                }
+            }
+            batches.retain(slot)
+            ready.append(
+                QuorumEntry(
+                    batch: slot, offset: UInt32(truncatingIfNeeded: item.offset),
+                    byteCount: UInt32(truncatingIfNeeded: item.byteCount), bodyBytes: bodyBytes,
+                    expiry: expiry(lifetime: item.lifetime), flags: item.isPersistent ? QuorumEntry.persistent : 0))
+            readyBytes &+= Int(bodyBytes)
+            messageBytes &+= item.byteCount
+            totals.enqueued &+= 1
+            added += 1
+        }
+        // Earlier versions dropped the oldest messages here, and their logs must still make the same queue.
+        guard limits.rejectsPublishes, dropsOldest(for: command) else { return }
+        serve(effects: &effects)
+        dropOverLength(atMost: added)
+    }
+
+    private func dropsOldest(for command: QuorumCommand) -> Bool {
+        #if PLANTED_FAULTS
+            if plantedFault == .dropForCommits { return true }
+        #endif
+        return command.flags & QuorumBatch.Flags.keepsOldest == 0
+    }
+}

@@ -1,0 +1,135 @@
+internal import WarrenAMQP
+internal import WarrenJournal
+internal import WarrenManagementModel
+internal import WarrenRaft
+
+/// A node's part in its quorum queues.
+extension Node {
+    /// Adds a declared quorum queue. If this node has a member of it, the member starts now.
+    func add(_ queue: QuorumQueue) {
+        quorum.add(queue)
+        if !storedGroups.isHeld { join(queue) }
+    }
+
+    /// Starts the node's members of quorum queues. This waits until the journal has been read and the metadata has
+    /// caught up: a part of the log of a deleted queue may be gone.
+    func joinQuorumQueues() {
+        guard storedGroups.isHeld else { return }
+        // The queues of a deleted vhost are deleted some ticks after it, and a part of their logs may be gone as well.
+        for queue in quorum.sorted where topology.virtualHosts[queue.queue.virtualHost.name] === queue.queue.virtualHost
+        {
+            join(queue)
+        }
+        // The remaining records belong to queues that were deleted.
+        storedGroups = StoredGroups()
+        if cluster == nil { raiseIncarnation() }
+    }
+
+    /// The number of a single node's start is the time, and the clock may have been set back since the last start. But
+    /// quorum queues ignore the commands of earlier starts.
+    private func raiseIncarnation() {
+        for member in quorum.sortedMembers { incarnation = max(incarnation, member.lastIncarnation(of: number) + 1) }
+    }
+
+    private func join(_ queue: QuorumQueue) {
+        var stored = storedGroups.remove(QuorumMember.group(of: queue.queue.id))
+        let isCluster = cluster != nil
+        if storedGroups.isSalvaged {
+            // In a cluster this node may have been a member, and may have lost votes or entries: it must not go on with
+            // the rest. A node outside a cluster has promised nothing to other nodes, so it keeps what is left.
+            guard !isCluster else { return lose(queue, "what it had written down is damaged or gone") }
+            stored.salvage(beginning: queue.settings.beginning)
+        }
+        let beginning = queue.settings.members.contains(number) ? queue.settings.beginning : .none
+        guard beginning != .none || !stored.isEmpty else { return }
+        guard !stored.isLost else { return lose(queue, nil) }
+        do throws(GroupUnreadable) {
+            guard let member = stored.member(on: number) else { return lose(queue, nil) }
+            let joined = try add(queue, as: member, beginning: stored.isNewcomer ? .none : beginning, stored)
+            // The home stands for election at once, so that clients need not wait for a timeout.
+            if beginning != .none, queue.queue.settings.home?.node ?? number == number { joined.campaignIfNew() }
+        } catch {
+            guard !isCluster else { return lose(queue, error.reason) }
+            unreadable(queue, error.reason)
+        }
+    }
+
+    private func add(
+        _ queue: QuorumQueue, as member: MemberID, beginning: Membership, _ stored: StoredGroup
+    ) throws(GroupUnreadable) -> QuorumMember {
+        let member = try QuorumMember(
+            queue: queue.queue.id, member: member, beginning: beginning, stored: stored,
+            floor: stored.isEmpty ? store.journal.segment : store.topology.floor, limits: queue.settings.firstLimits,
+            node: self)
+        quorum.add(member)
+        return member
+    }
+
+    /// Marks the member here as lost: it was removed, or it has lost its data for the given reason. Another member may
+    /// take its place.
+    private func lose(_ queue: QuorumQueue, _ reason: String?) {
+        do throws(GroupUnreadable) {
+            let member = try add(queue, as: MemberID(node: number), beginning: .none, StoredGroup())
+            quorum.removeMember(member.queue)
+            member.replica.lose()
+        } catch {
+            return unreadable(queue, error.reason)
+        }
+        guard let reason, queue.settings.members.contains(number) else { return }
+        cluster?.configuration.recorder?.note(
+            ClusterTimeline.Event(
+                at: now.milliseconds, kind: .dataLost, node: nodeName(number), vhost: queue.queue.virtualHost.name,
+                queue: queue.queue.name, text: reason))
+    }
+
+    private func unreadable(_ queue: QuorumQueue, _ reason: String) {
+        store.fail(
+            StorageError(
+                "queue '\(queue.queue.name)' in vhost '\(queue.queue.virtualHost.name)': \(reason). Restore the directory from "
+                    + "a copy"))
+    }
+
+    /// Starts a new, empty member of a queue here, with the identity that the leader has chosen.
+    func begin(_ queue: QuorumQueue, as member: MemberID) {
+        if let earlier = replicas[QuorumMember.group(of: queue.queue.id)] { replicas.remove(earlier) }
+        quorum.removeMember(queue.queue.id)
+        do throws(GroupUnreadable) {
+            let begun = try add(queue, as: member, beginning: .none, StoredGroup())
+            begun.replica.journalBeginning()
+        } catch {
+            unreadable(queue, error.reason)
+        }
+    }
+
+    /// Chooses the nodes for the members of a new queue: first the node that declares it, then nodes that are up, and
+    /// among these the nodes with the fewest members.
+    func quorumMembers(_ settings: QueueDefinition, in cluster: ClusterConfiguration) -> [UInt32] {
+        var counts: [UInt32: Int] = [:]
+        for host in topology.sortedVirtualHosts {
+            // order-free: a sum
+            for queue in host.queuesByName.values {
+                for member in queue.settings.members { counts[member, default: 0] += 1 }
+            }
+        }
+        func rank(_ node: UInt32) -> (Int, Int, Int, UInt32) {
+            (node == cluster.node ? 0 : 1, replicas.upNodes.contains(node) ? 0 : 1, counts[node] ?? 0, node)
+        }
+        let ranked = (1...UInt32(cluster.names.count)).sorted { rank($0) < rank($1) }
+        return ranked.prefix(max(1, QuorumSettings.groupSize(settings.arguments))).sorted()
+    }
+}
+
+extension QuorumMember {
+    /// The latest incarnation of a node in the queue's state and in its log; 0 if there is none.
+    fileprivate func lastIncarnation(of origin: UInt32) -> UInt64 {
+        var last = machine.origin(origin)?.incarnation ?? 0
+        let group = replica.group
+        for index in group.basePosition.index..<group.lastPosition.index {
+            guard let entry = group.entry(at: index + 1), entry.kind == .command,
+                let header = entry.payload.bytes.withUnsafeBytes({ QuorumBatchHeader($0) }), header.node == origin
+            else { continue }
+            last = max(last, header.incarnation)
+        }
+        return last
+    }
+}

@@ -1,0 +1,95 @@
+internal import WarrenRaft
+
+/// How long a quorum queue has been unused. Consumers and `basic.get` count as use; a declaration does not (RabbitMQ,
+/// "Quorum Queues": feature matrix). The count starts again when the node starts (RabbitMQ, "Time-To-Live": queue TTL).
+///
+/// Every member measures the time, so that a failover does not prolong it. Only the leader deletes the queue, and it
+/// first waits until the log has applied an entry of its own: another leader may have accepted a consumer meanwhile.
+struct QuorumLease {
+    private var lastUsed: Instant
+    /// How many `basic.get`s have been counted as use.
+    private var gets: UInt64
+    /// The log index that must be applied before it is certain that the queue is unused.
+    private var awaited: UInt64?
+    /// If the deletion fails, it is tried again from this time on.
+    private var retryAt = Instant(nanoseconds: 0)
+
+    init(of machine: borrowing QuorumMachine, from now: Instant) {
+        lastUsed = now
+        gets = Self.gets(of: machine)
+    }
+
+    private static func gets(of machine: borrowing QuorumMachine) -> UInt64 {
+        let totals = machine.totals
+        return totals.got &+ totals.gotNoAck &+ totals.gotEmpty
+    }
+
+    /// Counts the unused time from now on.
+    mutating func renew(_ now: Instant) { lastUsed = now }
+
+    /// An entry of the log has been applied. If it was a use, the unused time counts from now on.
+    mutating func applied(to machine: borrowing QuorumMachine, hadConsumers: Bool, _ now: Instant) {
+        let gets = Self.gets(of: machine)
+        guard hadConsumers || machine.consumerCount > 0 || gets != self.gets else { return }
+        (lastUsed, self.gets) = (now, gets)
+    }
+
+    /// Whether the queue has been unused for so many milliseconds.
+    func isOver(_ lifetime: UInt64, _ now: Instant) -> Bool { now.milliseconds(since: lastUsed) >= lifetime }
+
+    /// When to put an entry into the log, to find out whether the queue is still unused.
+    func deadline(_ lifetime: UInt64) -> Instant { max(lastUsed.advanced(milliseconds: lifetime), retryAt) }
+
+    /// Whether that entry is in the log and not applied yet. It cannot be lost while this member leads.
+    var isAsked: Bool { awaited != nil }
+
+    /// An entry was put into the log, at this index or before; nil if none was.
+    mutating func asked(upTo index: UInt64?, _ now: Instant) {
+        if let index { awaited = index }
+        retryAt = now.advanced(milliseconds: Limits.unusedRetryMilliseconds)
+    }
+
+    /// Whether the entry has been applied. Returns true only once.
+    mutating func isAnswered(_ appliedIndex: UInt64) -> Bool {
+        guard let index = awaited, index <= appliedIndex else { return false }
+        awaited = nil
+        return true
+    }
+
+    /// The leader has changed: the entry in the log may be lost.
+    mutating func leaderChanged() { awaited = nil }
+}
+
+extension QuorumMember {
+    /// How many milliseconds the queue may stay unused; nil if it has consumers or no such limit.
+    var lifetime: UInt64? {
+        machine.consumerCount > 0 ? nil : node.quorum.queue(queue)?.queue.limits.expires
+    }
+
+    /// Whether the queue has been unused for too long. Only the leader can say so.
+    var isUnusedTooLong: Bool {
+        guard let lifetime, replica.group.hasCaughtUpAsLeader else { return false }
+        return lease.isOver(lifetime, node.now)
+    }
+
+    /// Puts an empty entry into the log when the queue has been unused for too long. Once the entry is applied, it is
+    /// certain whether a consumer has come.
+    func askWhetherUnused() {
+        guard let lifetime, lease.deadline(lifetime) <= node.now else { return }
+        var isAsked = false
+        if node.areLimitsFinal, !lease.isAsked {
+            var tick = QuorumBatch.ofLeader()
+            tick.tick()
+            isAsked = propose(tick.finish())
+        }
+        lease.asked(upTo: isAsked ? replica.group.lastPosition.index : nil, node.now)
+    }
+
+    /// Asks for the deletion of the queue if it is still unused after the entry was applied.
+    func endWhereUnused() {
+        guard lease.isAnswered(replica.group.appliedIndex), isUnusedTooLong,
+            let host = node.quorum.queue(queue)?.queue.virtualHost
+        else { return }
+        node.submit(.reap(queueID: queue), from: .check, in: host)
+    }
+}

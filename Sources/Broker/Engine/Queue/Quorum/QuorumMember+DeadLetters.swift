@@ -1,0 +1,225 @@
+internal import WarrenJournal
+internal import WarrenRaft
+
+/// How far the leader of a queue has handed over its dead letters.
+struct DeadLettering {
+    /// Dead letters are under way, or the node has no time for them now.
+    fileprivate var isWaiting = false
+    /// The last dead letter that has arrived, and the last one whose arrival was put into the log.
+    fileprivate var arrived: UInt64 = 0
+    fileprivate var said: UInt64 = 0
+    /// The next dead letter finds no queue or no room: when to offer it again, in nanoseconds on the node's clock.
+    fileprivate(set) var retryAt: UInt64?
+    /// The pause before that try, in milliseconds. It doubles while no dead letter arrives.
+    fileprivate var pause: UInt64 = 0
+    /// How many dead letters are offered at once. It follows the room that their queues had last time.
+    fileprivate var window = 1
+    /// For dead letters that were offered and have not arrived everywhere, by number: the queues that have them.
+    fileprivate var takenBy: [UInt64: Set<UInt64>] = [:]
+}
+
+/// A message that a quorum queue drops stays in its log until it has arrived where the dead-letter exchange sends it,
+/// or was refused there. The leader hands over some messages at a time, in commits of its node, and says in the log how
+/// far it has come. If the leader fails in between, the next leader hands over the rest, and may repeat messages that
+/// had arrived.
+///
+/// With the strategy `at-least-once` a dead letter also stays while no queue is bound for it, or while one of its queues
+/// is full, and the later ones wait behind it (RabbitMQ, "Quorum Queues": at-least-once dead-lettering). Only the target
+/// knows whether it has room, and a commit cannot be refused. So these dead letters are published with confirms.
+extension QuorumMember {
+    func handOverDeadLetters() {
+        if let retryAt = deadLettering.retryAt, retryAt <= node.now.nanoseconds { deadLettering.retryAt = nil }
+        guard !machine.deadLetters.isEmpty, replica.group.hasCaughtUpAsLeader else { return }
+        sayHowFar()
+        guard !deadLettering.isWaiting, deadLettering.retryAt == nil, !waitingNumbers.isEmpty, areLimitsFinal
+        else { return }
+        deadLettering.isWaiting = true
+        // Not from within the group's flush: a dead letter may go into the log of this very queue.
+        let handOver = inThisTerm { (member, _: Void) in member.handOverSome() }
+        node.later(
+            .control { _ in
+                handOver(())
+                return true
+            })
+    }
+
+    /// The numbers of the dead letters that have not arrived.
+    private var waitingNumbers: Range<UInt64> {
+        let end = machine.deadLettersTaken + UInt64(machine.deadLetters.count) + 1
+        return min(max(machine.deadLettersTaken, deadLettering.arrived) + 1, end)..<end
+    }
+
+    /// Makes a callback that does nothing in a later term: each term begins again.
+    private func inThisTerm<Value>(_ work: @escaping (QuorumMember, Value) -> Void) -> (Value) -> Void {
+        let term = replica.group.term
+        return { [weak self] value in if let self, replica.group.term == term { work(self, value) } }
+    }
+
+    private func handOverSome() {
+        guard let quorum = node.quorum.queue(queue), !quorum.isDeleted, !node.isShuttingDown else { return }
+        guard node.mayDeadLetter else {
+            let goOn = inThisTerm { (member, _: Void) in member.goOn() }
+            return node.whenMayDeadLetter { _ in
+                goOn(())
+                return true
+            }
+        }
+        guard !waitingNumbers.isEmpty else { return goOn() }
+        // The machine may still have earlier limits.
+        if quorum.limits.keepsDeadLetters { offer(from: quorum) } else { commit(from: quorum) }
+    }
+
+    /// The dead letter with a number, with its new routing key and headers; see `Node.deadLetter(ofDropped:)`.
+    private func deadLetter(_ number: UInt64, of quorum: QuorumQueue, keeps: ([Queue], Int) -> Bool) -> Node.Dropped {
+        let entry = machine.deadLetters[Int(number - machine.deadLettersTaken - 1)]
+        guard let target = quorum.deadLetters, let reason = entry.dropReason else { return .gone }
+        return machine.batches.withBytes(of: entry) { message in
+            node.deadLetter(ofDropped: message, by: quorum.queue, to: target, DeathReason(reason)) {
+                keeps($0, Int(entry.bodyBytes))
+            }
+        }
+    }
+
+    // MARK: At most once
+
+    private func commit(from quorum: QuorumQueue) {
+        var transaction = Transaction()
+        var last = deadLettering.arrived
+        for number in waitingNumbers.prefix(node.slice(Limits.sliceEntries)) {
+            guard node.mayDeadLetter else { break }
+            if case .published(let publish) = deadLetter(number, of: quorum, keeps: { _, _ in false }) {
+                transaction.publishes.append(publish)
+            }
+            last = number
+        }
+        guard !transaction.publishes.isEmpty else { return haveArrived(upTo: last) }
+        // Messages that may not have arrived are handed over again.
+        let ended = inThisTerm { [last] (member, isWhole: Bool) in
+            if isWhole { member.haveArrived(upTo: last) } else { member.goOn() }
+        }
+        node.later(.endTransaction(TransactionEnd(committing: transaction, ended: ended)))
+    }
+
+    // MARK: At least once
+
+    /// Offers the next dead letters to the queues that do not have them yet, and goes on when all have answered.
+    private func offer(from quorum: QuorumQueue) {
+        let first = waitingNumbers.lowerBound
+        // The first dead letter that is not offered, the first that must stay, and one more than the awaited answers.
+        var end = first
+        var refused = UInt64.max
+        var awaited = 1
+        let answered = inThisTerm { (member, _: Void) in
+            awaited -= 1
+            if awaited == 0 { member.offered(first..<end, firstRefused: refused) }
+        }
+        for number in waitingNumbers.prefix(deadLettering.window) {
+            guard node.mayDeadLetter else { break }
+            let taken = deadLettering.takenBy[number]
+            func lacks(_ queue: Queue) -> Bool { taken?.contains(queue.id) != true }
+            let letter = deadLetter(number, of: quorum) { queues, bodyBytes in
+                queues.isEmpty || queues.contains { lacks($0) && $0.isKnownFull(forBodyBytes: bodyBytes) }
+            }
+            if case .kept = letter {
+                refused = min(refused, number)
+                break
+            }
+            end = number + 1
+            guard case .published(var publish) = letter else { continue }
+            if taken == nil {
+                node.count(publish)
+                node.deliverReplies(of: publish)
+            }
+            deadLettering.takenBy[number] = taken ?? []
+            publish.queues.removeAll { !lacks($0) }
+            awaited += 1
+            let ended = inThisTerm { (member, takers: [Queue]) in
+                member.deadLettering.takenBy[number]?.formUnion(takers.map(\.id))
+                if takers.count < publish.queues.count { refused = min(refused, number) }
+                answered(())
+            }
+            node.offer(publish, completed: ended)
+        }
+        answered(())
+    }
+
+    private func offered(_ numbers: Range<UInt64>, firstRefused: UInt64) {
+        let arrived = numbers.prefix { $0 < firstRefused }
+        if !arrived.isEmpty { deadLettering.pause = 0 }
+        guard firstRefused < .max else {
+            deadLettering.window = min(2 * deadLettering.window, node.slice(Limits.deadLettersPerTick))
+            return haveArrived(upTo: numbers.upperBound - 1)
+        }
+        deadLettering.window = max(arrived.count, 1)
+        deadLettering.pause = min(max(2 * deadLettering.pause, 1), Limits.keptDeadLetterMilliseconds)
+        deadLettering.retryAt = node.now.advanced(milliseconds: deadLettering.pause).nanoseconds
+        if deadLettering.pause == Limits.keptDeadLetterMilliseconds, let kept = node.queue(id: queue) {
+            node.report(.keepsDeadLetters(queue: kept.name, vhost: kept.virtualHost.name))
+        }
+        haveArrived(upTo: firstRefused - 1)
+    }
+
+    // MARK: Progress
+
+    private func haveArrived(upTo number: UInt64) {
+        deadLettering.arrived = max(deadLettering.arrived, number)
+        deadLettering.takenBy = deadLettering.takenBy.filter { $0.key > number }  // order-free: each by itself
+        goOn()
+    }
+
+    private func goOn() {
+        deadLettering.isWaiting = false
+        replica.wake()
+    }
+
+    /// Puts into the log up to which number all dead letters have arrived. If the log refuses this now, it is tried
+    /// again.
+    private func sayHowFar() {
+        let arrived = deadLettering.arrived
+        guard arrived > max(deadLettering.said, machine.deadLettersTaken) else { return }
+        #if PLANTED_FAULTS
+            if node.plantedFault == .forgetArrivedDeadLetters { return }
+        #endif
+        var batch = QuorumBatch.ofLeader()
+        batch.deadLettersTaken(upTo: arrived)
+        if propose(batch.finish()) { deadLettering.said = arrived }
+    }
+}
+
+extension Queue {
+    /// Whether this node can tell without asking that the queue has no room for one more message.
+    fileprivate func isKnownFull(forBodyBytes bodyBytes: Int) -> Bool {
+        switch contents {
+        case .classic(let classic): classic.isFull(forBodyBytes: bodyBytes)
+        case .relayed: false
+        case .quorum(let quorum):
+            quorum.isBackedUp || quorum.member?.machine.refuses(bodyBytes: bodyBytes, needsRoom: true) == true
+        }
+    }
+}
+
+extension Node {
+    /// Publishes a dead letter to those of its queues that have room for it, and calls `completed` with the queues that
+    /// have confirmed it.
+    fileprivate func offer(_ letter: Publish, completed: @escaping ([Queue]) -> Void) {
+        let route = Route(
+            key: letter.route.key, virtualHost: letter.route.virtualHost, exchange: letter.route.exchange,
+            queues: letter.queues, dependsOnHeaders: false, version: topology.version, kind: .keptDeadLetter)
+        // One answer covers all queues of a publish, so only those here share one: they take the message together.
+        let local = letter.queues.filter(\.isLocal)
+        let groups = (local.isEmpty ? [] : [local]) + letter.queues.filter { !$0.isLocal }.map { [$0] }
+        var takers: [Queue] = []
+        var awaited = groups.count
+        for queues in groups {
+            if let record = letter.message.record { store.memory.retain(record) }
+            let outcome = place(Publish(message: letter.message, route: route, queues: queues), from: .control)
+            awaitConfirm(from: queues, outcome) { failure in
+                if failure == nil { takers += queues }
+                awaited -= 1
+                if awaited == 0 { completed(takers) }
+            }
+        }
+        if let record = letter.message.record { store.release(record) }
+        if groups.isEmpty { completed([]) }
+    }
+}

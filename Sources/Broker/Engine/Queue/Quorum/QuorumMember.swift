@@ -1,0 +1,464 @@
+internal import WarrenRaft
+
+/// This node's member of a quorum queue's group. It holds the queue's state, and on the leader it sends what follows
+/// from each entry: confirms, answers and deliveries.
+final class QuorumMember: ReplicatedMachine {
+    /// The groups of queues have this bit; the metadata's group does not.
+    private static let groupBit: UInt64 = 1 << 62
+
+    /// The group of a queue.
+    static func group(of queue: UInt64) -> UInt64 { queue | groupBit }
+    /// The queue of a group.
+    static func queue(of group: UInt64) -> UInt64 { group & ~groupBit }
+
+    let queue: UInt64
+    /// Unowned: the node outlives everything it owns.
+    unowned(unsafe) let node: Node
+    // swift-format-ignore: NeverUseImplicitlyUnwrappedOptionals
+    private(set) var replica: RaftReplica!  // set before it is used
+    private(set) var machine: QuorumMachine
+    private var effects = QuorumEffects()
+    /// Replies to other nodes that gather in a tick.
+    private var replies: [QuorumReply] = []
+    /// Consumers that have asked for their deliveries again. They wait until this leader has applied everything that
+    /// was committed before its term.
+    private var resumes: [QuorumResume] = []
+    /// Bytes of entries that were applied since the last snapshot.
+    private var loggedBytes = 0
+    /// What nodes have sent in this term.
+    private var logged = LoggedCommands(term: 0)
+    /// For each node, the last incarnation whose end was proposed in this term.
+    private var buried: [UInt32: UInt64] = [:]
+    private var buriedTerm: UInt64 = 0
+    /// The time of the last tick in the log, which drops everything that has expired by then.
+    private var tickedUpTo: UInt64 = 0
+    /// A tick that the log refused is tried again from this time on.
+    private var tickRetryAt: UInt64 = 0
+    /// Nodes that have come back, and the index that their members must reach to have caught up.
+    private var catchingUp: [(node: UInt32, index: UInt64)] = []
+    /// The limits that were last proposed in this term.
+    private var proposedLimits: QuorumLimits?
+    private var limitedTerm: UInt64 = 0
+    /// When to look again whether the queue's limits are final, in the node's nanoseconds; nil if they were.
+    private var limitAgainAt: UInt64?
+    /// When to ask nodes again about the outcome of their transactions, in the node's nanoseconds; nil for at once.
+    var askAgainAt: UInt64?
+    /// Dead letters on their way.
+    var deadLettering = DeadLettering()
+    /// How long the queue has been unused.
+    var lease: QuorumLease
+    /// Entries that could not be read, because another version wrote them.
+    private(set) var unreadable = 0
+
+    /// Starts the member on this node from its records in the journal.
+    init(
+        queue: UInt64, member: MemberID, beginning: Membership, stored: StoredGroup, floor: UInt64,
+        limits: QuorumLimits, node: Node
+    ) throws(GroupUnreadable) {
+        self.queue = queue
+        self.node = node
+        let state = try stored.state(beginning: beginning)
+        var limits = limits
+        // The machine keeps dead letters only after an entry of the log has said so: see `QuorumLimits`.
+        limits.deadLetters = false
+        machine = QuorumMachine(limits: limits)
+        if let (_, bytes) = stored.snapshot {
+            guard let machine = try? Self.read(bytes) else {
+                throw GroupUnreadable("the snapshot cannot be read")
+            }
+            self.machine = machine
+        }
+        lease = QuorumLease(of: machine, from: node.now)
+        #if PLANTED_FAULTS
+            machine.plantedFault = node.plantedFault
+        #endif
+        replica = RaftReplica(
+            id: Self.group(of: queue), member: member, stored: state, floor: floor, machine: self, node: node)
+        if let (mark, bytes) = stored.snapshot { replica.snapshots = [(mark.position.index, bytes)] }
+        node.replicas.add(replica)
+    }
+
+    private static func read(_ snapshot: [UInt8]) throws(SnapshotUnreadable) -> QuorumMachine {
+        do throws(QuorumSnapshotError) {
+            return try QuorumMachine(snapshot: snapshot)
+        } catch {
+            throw SnapshotUnreadable()
+        }
+    }
+
+    /// The node of the leader, as far as is known here.
+    var leader: UInt32? { replica.group.leader?.node }
+
+    /// Stands for election at once if the group is new.
+    func campaignIfNew() {
+        guard replica.group.lastPosition.index == 0, replica.group.term == 0 else { return }
+        replica.campaign()
+    }
+
+    // MARK: Commands
+
+    /// Takes a batch of a node's commands. A member that does not lead names the leader instead.
+    func receive(_ batch: [UInt8], from origin: UInt32, incarnation: UInt64) {
+        guard replica.isLeader else { return redirect(origin, incarnation) }
+        guard let header = batch.withUnsafeBytes({ QuorumBatchHeader($0) }) else { return }
+        if logged.term != replica.group.term { logged = LoggedCommands(term: replica.group.term) }
+        let next = machine.nextNumber(of: header.node, incarnation: header.incarnation)
+        // The node gets its answers when the batch is applied. Only if that has happened, they may be lost.
+        let isApplied = header.end <= next ?? 1
+        guard isApplied || !logged.contains(header) else { return }
+        // The first batch after a node's restart ends the consumers from before it, as if their clients had returned
+        // what they held. The delivery limit must not count a restart, so they end before that batch.
+        if next == nil, header.incarnation > 1 { bury(header.node, through: header.incarnation - 1) }
+        // If the log refuses the batch now, the node sends it again, because it gets no answer.
+        if propose(batch) { logged.add(header) }
+    }
+
+    /// Puts a batch into the log; false if that is not possible now.
+    func propose(_ batch: [UInt8]) -> Bool {
+        proposeLimits(beforeBatch: true)
+        return write(batch)
+    }
+
+    /// The queue must get other limits.
+    func limitsChanged() {
+        lease.renew(node.now)
+        if replica.isLeader { replica.wake() }
+    }
+
+    /// Whether this node knows the queue's final limits and dead-letter target. An earlier leader may have known more.
+    var areLimitsFinal: Bool { node.areLimitsFinal && machine.limits.metadataIndex <= metadataIndex }
+
+    /// The index of a single node also counts changes that a restart forgets, so it may fall.
+    private var metadataIndex: UInt64 { node.cluster == nil ? 0 : node.topology.index }
+
+    /// Puts the queue's limits into the log, if the log has other ones. While they are not final, only a batch that is
+    /// about to follow needs them, suspended.
+    private func proposeLimits(beforeBatch: Bool) {
+        guard var wanted = node.quorum.queue(queue)?.limits else { return }
+        limitAgainAt = nil
+        if !areLimitsFinal {
+            limitAgainAt = node.now.advanced(milliseconds: Limits.heldLimitsMilliseconds).nanoseconds
+            guard beforeBatch, machine.limits.metadataIndex <= metadataIndex else { return }
+            // Expired and rejected messages stay in the log until it is known where they go.
+            (wanted.isSuspended, wanted.deadLetters) = (true, true)
+        }
+        // The machine ignores limits from metadata that is older than that of its own.
+        if limitedTerm != replica.group.term || proposedLimits?.metadataIndex ?? 0 < machine.limits.metadataIndex {
+            proposedLimits = nil
+        }
+        let logged = proposedLimits ?? machine.limits
+        // Entries of an earlier leader that are not applied yet may have other limits.
+        let isUncertain = beforeBatch && proposedLimits == nil && !replica.group.hasCaughtUpAsLeader
+        wanted.metadataIndex = logged.metadataIndex
+        guard wanted != logged || isUncertain else { return }
+        wanted.metadataIndex = metadataIndex
+        // The batch carries no time: messages that have expired since the last batch must meet the new limits.
+        var batch = QuorumBatch.ofLeader()
+        batch.limit(wanted)
+        // If the log refuses them now, they are tried again at the next event.
+        guard (try? replica.propose(batch.finish())) != nil else { return }
+        limitedTerm = replica.group.term
+        proposedLimits = wanted
+    }
+
+    private func write(_ batch: [UInt8]) -> Bool {
+        var batch = batch
+        guard QuorumBatch.stampTime(node.wallMilliseconds, in: &batch) else { return false }
+        let isTaken = (try? replica.propose(batch)) != nil
+        #if PLANTED_FAULTS
+            if node.plantedFault == .answerFromLog, let header = batch.withUnsafeBytes({ QuorumBatchHeader($0) }),
+                header.node > 0
+            {
+                tell(header.node, header.incarnation) { $0.confirmed(header.end - 1) }
+                sendReplies()
+            }
+        #endif
+        return isTaken
+    }
+
+    private func redirect(_ origin: UInt32, _ incarnation: UInt64) {
+        // The queue on this node asks this member for the leader.
+        guard origin != node.number else { return }
+        tell(origin, incarnation) { $0.redirect(to: leader) }
+        sendReplies()
+    }
+
+    /// Sends a consumer the deliveries again that it holds, because some may have been lost.
+    func resume(_ resume: QuorumResume) {
+        guard replica.isLeader else { return redirect(resume.node, resume.incarnation) }
+        resumes.append(resume)
+        replica.wake()
+    }
+
+    // MARK: Leading
+
+    func prepareFlush() {
+        if node.alarms.isMemoryShort, replica.snapshots.count > 1 || replica.group.logBytes > Limits.quorumKeptBytes {
+            replica.dropCovered()
+        }
+        guard replica.isLeader else {
+            resumes.removeAll()
+            catchingUp.removeAll()
+            return
+        }
+        proposeLimits(beforeBatch: false)
+        buryTheDead()
+        replica.promoteLearners()
+        noteWhoHasCaughtUp()
+        if let expiry = machine.nextExpiry, expiry <= node.wallMilliseconds, tickedUpTo < expiry,
+            tickRetryAt <= node.wallMilliseconds
+        {
+            tickRetryAt = node.wallMilliseconds + Limits.quorumRetryMilliseconds
+            var tick = QuorumBatch.ofLeader()
+            tick.tick()
+            if propose(tick.finish()) { (tickedUpTo, tickRetryAt) = (node.wallMilliseconds, 0) }
+        }
+        askAboutTransactions()
+        askWhetherUnused()
+        goOnResuming()
+        emit()
+        handOverDeadLetters()
+    }
+
+    /// Ends, through the log, the consumers of nodes that are down, and those of earlier starts of nodes that are up.
+    private func buryTheDead() {
+        for origin in machine.origins where !origin.consumers.isEmpty {
+            var last = origin.incarnation
+            if origin.node == node.number {
+                guard last < node.incarnation else { continue }
+            } else if node.replicas.upNodes.contains(origin.node) {
+                guard let incarnation = node.replicas.incarnation(of: origin.node), last < incarnation else { continue }
+                last = incarnation - 1
+            }
+            bury(origin.node, through: last)
+        }
+    }
+
+    /// Ends, through the log, the consumers of an incarnation of a node and of those before, unless that was proposed
+    /// in this term.
+    private func bury(_ origin: UInt32, through last: UInt64) {
+        if buriedTerm != replica.group.term {
+            buriedTerm = replica.group.term
+            buried = [:]
+        }
+        guard buried[origin] ?? 0 < last else { return }
+        var batch = QuorumBatch.ofLeader()
+        batch.nodeDown(origin, incarnation: last)
+        if propose(batch.finish()) { buried[origin] = last }
+    }
+
+    /// A node is up again. If it goes down once more, its consumers must be ended again.
+    func peerUp(_ peer: UInt32) {
+        buried[peer] = nil
+        askAgainAt = nil
+        catchingUp.removeAll { $0.node == peer }
+        if replica.isLeader { catchingUp.append((peer, replica.group.commitIndex)) }
+        replica.wake()
+    }
+
+    private func noteWhoHasCaughtUp() {
+        guard !catchingUp.isEmpty else { return }
+        catchingUp.removeAll { node, index in
+            let isThere = replica.group.hasReplicated(index, to: node)
+            if isThere { self.node.noteCaughtUp(node, of: self) }
+            return isThere
+        }
+    }
+
+    private func goOnResuming() {
+        guard !resumes.isEmpty, replica.group.hasCaughtUpAsLeader else { return }
+        let waiting = resumes
+        resumes.removeAll()
+        // The effects of earlier entries go first.
+        emit()
+        for resume in waiting {
+            let redelivery = machine.redeliver(
+                node: resume.node, incarnation: resume.incarnation, consumer: resume.consumer, after: resume.after,
+                limit: Limits.quorumResumed, effects: &effects)
+            emit()
+            tell(resume.node, resume.incarnation) {
+                guard redelivery != .unknown else { return $0.gone(resume.consumer) }
+                $0.resumed(resume.consumer)
+                // The node asks for the rest when the consumer has room.
+                if redelivery == .partial { $0.more(resume.consumer) }
+            }
+            sendReplies()
+        }
+    }
+
+    // MARK: Replication
+
+    func apply(_ entry: RaftEntry) {
+        loggedBytes += entry.payload.bytes.count
+        guard entry.kind == .command else { return }
+        node.quorum.activity &+= 1
+        let hadConsumers = machine.consumerCount > 0
+        if !machine.apply(entry.payload.bytes, effects: &effects) { unreadable += 1 }
+        lease.applied(to: machine, hadConsumers: hadConsumers, node.now)
+    }
+
+    func applied() {
+        emit()
+        endWhereUnused()
+        guard replica.isLeader else { return }
+        // An earlier leader may have put other limits into the log.
+        var wanted = node.quorum.queue(queue)?.limits
+        wanted?.metadataIndex = machine.limits.metadataIndex
+        if wanted != machine.limits || !machine.deadLetters.isEmpty { replica.wake() }
+    }
+
+    func leaderChanged() {
+        (tickedUpTo, tickRetryAt) = (0, 0)
+        deadLettering = DeadLettering()
+        askAgainAt = nil
+        lease.leaderChanged()
+        node.quorum.queue(queue)?.leaderChanged()
+        node.noteLeader(of: self)
+        if replica.isLeader { sayWhoLeads() }
+    }
+
+    /// Tells the other nodes that use the queue that this member leads now. A node without a member would not notice,
+    /// and its consumers would wait for deliveries that were lost with the change.
+    private func sayWhoLeads() {
+        for origin in machine.origins where origin.node != node.number {
+            tell(origin.node, origin.incarnation) { $0.redirect(to: node.number) }
+        }
+        sendReplies()
+    }
+
+    func membershipChanged() { replica.wake() }
+
+    func removed() {
+        replica.lose()
+        machine = QuorumMachine(limits: machine.limits)
+        effects.removeAll()
+        node.quorum.removeMember(queue)
+    }
+
+    var nextDeadline: UInt64? {
+        guard replica.isLeader else { return nil }
+        let due = [lifetime.map { lease.deadline($0).nanoseconds }, askAgainAt, limitAgainAt, deadLettering.retryAt]
+            .compactMap { $0 }
+            .min()
+        guard let expiry = machine.nextExpiry, tickedUpTo < expiry else { return due }
+        return min(node.nanoseconds(ofWall: max(expiry, tickRetryAt)), due ?? .max)
+    }
+
+    func isLogTooLong(_ group: borrowing RaftGroup) -> Bool {
+        (loggedBytes > max(spareBytes, (node.alarms.isMemoryShort ? 1 : 2) * machine.liveBytes) || isWasteful)
+            && group.appliedIndex > group.snapshot.position.index
+    }
+
+    /// Memory that the log, or messages that are gone, may take without a snapshot. An idle queue keeps it, so it must
+    /// be little while publishers wait for memory.
+    private var spareBytes: Int {
+        node.alarms.isMemoryShort ? Limits.snapshotPieceBytes : node.configuration.quorumLogBytes
+    }
+    /// Whether few messages keep the memory of many: a batch stays as long as one of its messages does. Only for queues
+    /// that can be packed in one tick.
+    private var isWasteful: Bool {
+        machine.messageBytes < Limits.rewritingPendingBytes
+            && machine.batches.heldBytes > 4 * machine.messageBytes + spareBytes
+    }
+
+    var entriesKept: UInt64 { Limits.quorumEntriesKept }
+    var snapshotBytes: Int { machine.liveBytes }
+    /// Memory of its messages, log and snapshots, in bytes. The log shares the newest messages with the queue. The entries
+    /// that always stay for other members do not count, because nothing would free their memory.
+    var residentBytes: Int {
+        let logBytes = max(loggedBytes, replica.group.logBytes - Limits.quorumKeptBytes)
+        return max(machine.residentBytes, logBytes) + replica.residentBytes
+    }
+
+    func snapshot(at index: UInt64) -> SnapshotSlices {
+        loggedBytes = 0
+        var writer = QuorumSnapshotWriter()
+        return { [unowned self] bytes, limit in writer.write(machine, atMost: limit, to: &bytes) }
+    }
+
+    func snapshotWritten(_ snapshot: [UInt8]) {
+        // Reading the snapshot puts the messages that are left into new batches.
+        guard isWasteful, let packed = try? Self.read(snapshot) else { return }
+        machine = packed
+        #if PLANTED_FAULTS
+            machine.plantedFault = node.plantedFault
+        #endif
+    }
+
+    func install(_ snapshot: [UInt8]) throws(SnapshotUnreadable) {
+        machine = try Self.read(snapshot)
+        // The queue may have been used meanwhile.
+        lease.renew(node.now)
+        #if PLANTED_FAULTS
+            machine.plantedFault = node.plantedFault
+        #endif
+        loggedBytes = 0
+        effects.removeAll()
+    }
+
+    // MARK: Effects
+
+    /// Sends what the applied entries ask for, if this member leads. Followers drop it.
+    private func emit() {
+        guard !effects.isEmpty else { return }
+        defer { effects.removeAll() }
+        guard replica.isLeader else { return }
+        // The order matters: refusals go before confirms, and answers before the deliveries that belong to them.
+        for place in effects.gaps { tell(place.node, place.incarnation) { $0.gap(place.number) } }
+        for answer in effects.answers { tell(answer.place.node, answer.place.incarnation) { $0.answer(answer) } }
+        for place in effects.confirmed {
+            let refusals = machine.refusals(before: place)
+            tell(place.node, place.incarnation) {
+                for number in refusals { $0.refused(number) }
+                $0.confirmed(place.number)
+            }
+        }
+        // order-free: an array
+        for ended in effects.ended { tell(ended.node, ended.incarnation) { $0.gone(ended.consumer) } }
+        var sent: [UInt32: Int] = [:]
+        var heldBack: [(node: UInt32, incarnation: UInt64, consumer: UInt64)] = []
+        for delivery in effects.deliveries {
+            if delivery.node == node.number {
+                guard delivery.incarnation == node.incarnation, let queue = node.quorum.queue(queue) else { continue }
+                effects.withBytes(of: delivery.message) {
+                    queue.receive(delivery.consumer, delivery.sequence, count: delivery.deliveryCount, $0)
+                }
+            } else if sent[delivery.node, default: 0] > Limits.quorumDeliveredBytes {
+                if !heldBack.contains(where: { $0.node == delivery.node && $0.consumer == delivery.consumer }) {
+                    heldBack.append((delivery.node, delivery.incarnation, delivery.consumer))
+                }
+            } else {
+                sent[delivery.node, default: 0] += Int(delivery.message.byteCount)
+                effects.withBytes(of: delivery.message) { bytes in
+                    tell(delivery.node, delivery.incarnation) { $0.delivery(delivery, bytes) }
+                }
+            }
+        }
+        for (node, incarnation, consumer) in heldBack { tell(node, incarnation) { $0.more(consumer) } }
+        sendReplies()
+    }
+
+    /// Sends a reply to a node: to this node at once, to others together with the other replies of this tick.
+    func tell(_ origin: UInt32, _ incarnation: UInt64, _ say: (inout QuorumReply) -> Void) {
+        if origin == node.number {
+            var reply = QuorumReply(to: origin, incarnation: incarnation)
+            say(&reply)
+            guard incarnation == node.incarnation else { return }
+            reply.bytes.withUnsafeBytes { _ = node.quorum.queue(queue)?.receive($0, from: origin) }
+            return
+        }
+        if let place = replies.firstIndex(where: { $0.node == origin && $0.incarnation == incarnation }) {
+            say(&replies[place])
+        } else {
+            replies.append(QuorumReply(to: origin, incarnation: incarnation))
+            say(&replies[replies.count - 1])
+        }
+    }
+
+    func sendReplies() {
+        for reply in replies {
+            node.cluster?.send(reply.bytes, .quorumReply, group: replica.group.id, to: reply.node)
+        }
+        replies.removeAll(keepingCapacity: true)
+    }
+}

@@ -1,0 +1,332 @@
+internal import WarrenAMQP
+internal import WarrenJournal
+
+/// Consumers and requests of this node's clients.
+extension QuorumQueue {
+    // MARK: Requests
+
+    func carryOut(_ request: Request, from origin: Origin) throws(ProtocolException) -> Answer? {
+        switch request {
+        case .declareQueue: askForCount(origin)
+        case .purgeQueue:
+            ask(QuorumRequest(kind: .purge, origin: origin)) { $0.purge() }
+        case .consume(_, let consume, let prefetch): return try attach(consume, prefetch, origin)
+        case .get(_, let isAutomaticAck):
+            guard !queue.settings.hasSingleActiveConsumer else {
+                throw ProtocolException(
+                    .resourceLocked,
+                    "cannot obtain access to locked queue '\(queue.name)' in vhost '\(queue.virtualHost.name)'. "
+                        + "basic.get operations are not supported by quorum queues with single active consumer")
+            }
+            return get(isAutomaticAck: isAutomaticAck, origin)
+        case .deleteQueue(_, let ifUnused, let ifEmpty):
+            // RabbitMQ: "rabbit_quorum_queue:delete/4".
+            for (flag, isSet) in [("unused", ifUnused), ("empty", ifEmpty)] where isSet {
+                throw .notImplemented(
+                    "cannot delete queue '\(queue.name)' in vhost '\(queue.virtualHost.name)'. queue.delete operations "
+                        + "with if-\(flag) flag set are not supported by quorum queues")
+            }
+            return node.proposeDeletion(of: queue, from: origin)
+        case .declareExchange, .deleteExchange, .bind, .unbind, .cancel, .reap: return .done
+        }
+        return nil
+    }
+
+    /// Asks for the number of ready messages. Goes through the log, so that the count includes what this node's clients
+    /// have published before.
+    private func askForCount(_ origin: Origin) {
+        // `deleteIf` deletes nothing: it only asks whether the queue may be deleted, and its answer has the count.
+        ask(QuorumRequest(kind: .count, origin: origin)) { $0.deleteIf(unused: false, empty: false) }
+    }
+
+    /// What the member here knows, which may be a moment old; without a member, what was last reported.
+    var counts: (messages: Int, consumers: Int) {
+        guard let member else { return (readyCount, queue.consumers.count) }
+        return (member.machine.readyCount, member.machine.consumerCount)
+    }
+
+    private func attach(
+        _ consume: BasicConsume, _ prefetch: Int, _ origin: Origin
+    ) throws(ProtocolException) -> Answer? {
+        guard case .channel(let reference) = origin, let channel = openChannel(reference) else { return .done }
+        guard channel.channelPrefetch == 0 else {
+            throw .notImplemented(
+                "queue '\(queue.name)' in vhost '\(queue.virtualHost.name)' does not support global qos")
+        }
+        let consumer = Consumer(consume, channel: channel, queue: queue, prefetch: prefetch)
+        attach(consumer, of: reference, origin)
+        return nil
+    }
+
+    /// The channel that asks, if it is still open. Nothing may start for a closed channel, because it would never end.
+    private func openChannel(_ reference: ChannelReference) -> Channel? {
+        node.channel(reference).flatMap { $0.phase == .open ? $0 : nil }
+    }
+
+    private func attach(_ consumer: Consumer, of channel: ChannelReference, _ origin: Origin) {
+        let subscription = QuorumSubscription(
+            id: node.quorum.newConsumerID(), owner: .channel(channel), consumer: consumer)
+        consumer.subscription = subscription.id
+        subscriptions[subscription.id] = subscription
+        node.quorum.note(subscription.id, of: channel, self)
+        let prefetch = consumer.isAutomaticAck ? Limits.quorumAutomaticAckWindow : consumer.prefetch
+        ask(QuorumRequest(kind: .attach(subscription), origin: origin)) {
+            $0.attach(
+                subscription.id, tag: consumer.tag.utf8, prefetch: UInt32(clamping: prefetch),
+                isExclusive: consumer.isExclusive, isAutomaticAck: consumer.isAutomaticAck, priority: consumer.priority)
+        }
+    }
+
+    private func get(isAutomaticAck: Bool, _ origin: Origin) -> Answer? {
+        switch origin {
+        case .channel(let channel): guard openChannel(channel) != nil else { return .done }
+        // Each request has a pseudo-consumer of its own, which ends after the answer.
+        case .control: break
+        case .node, .check: return .empty
+        }
+        let id = getters[origin] ?? node.quorum.newConsumerID()
+        if getters[origin] == nil {
+            getters[origin] = id
+            subscriptions[id] = QuorumSubscription(id: id, owner: origin, consumer: nil)
+            if case .channel(let channel) = origin { node.quorum.note(id, of: channel, self) }
+        }
+        guard let subscription = subscriptions[id] else { return .empty }
+        ask(QuorumRequest(kind: .get(subscription, isAutomaticAck: isAutomaticAck), origin: origin)) {
+            $0.get(id, isAutomaticAck: isAutomaticAck, isKnown: subscription.isAttached)
+        }
+        return nil
+    }
+
+    var hasConsumerBehind: Bool {
+        // order-free: whether there is any
+        subscriptions.values.contains { $0.mustResume }
+    }
+
+    func answered(_ number: UInt64, _ answer: QuorumAnswer, _ value: UInt64, _ second: UInt64) {
+        guard let place = requests.firstIndex(where: { $0.number == number }) else { return }
+        let request = requests.remove(at: place).request
+        forgetSent()
+        switch (request.kind, answer) {
+        case (.count, .mayDelete):
+            readyCount = Int(clamping: value)
+            node.answer(
+                request.origin, .declared(queue: queue.name, messages: readyCount, consumers: counts.consumers))
+        // The leader took this node for dead and forgot the answer. Asking again changes nothing.
+        case (.count, .forgotten): askForCount(request.origin)
+        case (.purge, .purged):
+            readyCount = 0
+            node.answer(request.origin, .removed(messages: Int(clamping: value)))
+        case (.get(let subscription, let isAutomaticAck), .got):
+            readyCount = Int(clamping: second)
+            // The channel has ended before the answer came: the message is requeued when its pseudo-consumer ends.
+            guard subscriptions[subscription.id] === subscription else { return node.answer(request.origin, .empty) }
+            subscription.isAttached = true
+            subscription.got[value] = (request.origin, readyCount, isAutomaticAck)
+            if let early = subscription.early.removeValue(forKey: value) {
+                early.message.withUnsafeBytes { answerGet(subscription, value, early.count, $0) }
+            }
+        case (.get(let subscription, _), .empty):
+            // An empty queue creates no pseudo-consumer, so `isAttached` stays as it is.
+            readyCount = 0
+            giveEarlyBack(subscription)
+            if case .control = request.origin { end(subscription.id) }
+            node.answer(request.origin, .empty)
+        case (.get(let subscription, let isAutomaticAck), .forgotten):
+            // The leader took this node for dead and requeued the channel's messages: `get` starts again.
+            if subscriptions[subscription.id] === subscription { reattach(subscription) }
+            if let answer = get(isAutomaticAck: isAutomaticAck, request.origin) { node.answer(request.origin, answer) }
+        case (.attach(let subscription), .attached):
+            guard let consumer = subscription.consumer else { return }
+            subscription.isAttached = true
+            if subscription.isBehind { resume(subscription) }
+            if case .node = request.origin { return resume(consumer) }
+            node.answer(request.origin, .consuming(consumer, queue))
+        case (.attach(let subscription), .inExclusiveUse):
+            // Its channel may have ended.
+            guard subscriptions[subscription.id] === subscription else { return }
+            forget(subscription)
+            if case .node = request.origin, let consumer = subscription.consumer {
+                // Another consumer has subscribed as exclusive while this node could not be reached.
+                return consumer.channel.queueDeleted(under: consumer)
+            }
+            node.answer(request.origin, .failed(node.exclusiveUse(queue)))
+        case (.prepare(let preparation), _):
+            // "forgotten": the leader took this node for dead, so some of the deliveries may have gone back to the
+            // queue.
+            preparation.answered(isWhole: answer == .prepared && value == 0, in: node)
+        case (.attach(let subscription), _): reattach(subscription, origin: request.origin)
+        case (_, _):
+            node.answer(
+                request.origin,
+                .failed(
+                    ProtocolException(
+                        .internalError,
+                        "queue '\(queue.name)' in vhost '\(queue.virtualHost.name)': what came of it is not known")))
+        }
+    }
+
+    private func forget(_ subscription: QuorumSubscription) {
+        subscriptions[subscription.id] = nil
+        node.quorum.forget(subscription.id, of: subscription.owner)
+        if subscription.consumer == nil { getters[subscription.owner] = nil }
+    }
+
+    /// The leader took this node for dead, requeued a consumer's deliveries and forgot the consumer: subscribes it
+    /// again.
+    func reattach(_ lost: QuorumSubscription, origin: Origin = .node) {
+        var origin = origin
+        // If a client still waits for the first subscription, the new one answers it.
+        let isOfLost = { (request: QuorumRequest) in
+            if case .attach(let other) = request.kind { other === lost } else { false }
+        }
+        if let place = requests.firstIndex(where: { isOfLost($0.request) }) {
+            origin = requests.remove(at: place).request.origin
+            forgetSent()
+        }
+        forget(lost)
+        tell { $0.end(lost.id, delivered: lost.delivered) }
+        for waiting in lost.got.sorted(by: { $0.key < $1.key }) { node.answer(waiting.value.origin, .empty) }
+        guard let consumer = lost.consumer, consumer.subscription == lost.id, !consumer.isCancelled,
+            case .channel(let channel) = lost.owner, openChannel(channel) != nil
+        else { return }
+        let isStarted = lost.isStarted
+        attach(consumer, of: channel, origin)
+        subscriptions[consumer.subscription]?.isStarted = isStarted
+    }
+
+    // MARK: Deliveries
+
+    /// Takes a delivery for one of this node's consumers.
+    func receive(_ id: UInt64, _ sequence: UInt64, count: UInt32, _ message: UnsafeRawBufferPointer) {
+        guard let subscription = subscriptions[id], sequence > subscription.received else { return }
+        guard sequence == subscription.received + 1 else {
+            // An earlier delivery was lost with its leader.
+            if !subscription.isBehind, !subscription.isFull { resume(subscription) }
+            return
+        }
+        guard let consumer = subscription.consumer else {
+            subscription.received = sequence
+            return answerGet(subscription, sequence, count, message)
+        }
+        guard !consumer.isCancelled else {
+            // The queue takes it back, as it does with everything that has not reached the client.
+            subscription.received = sequence
+            return
+        }
+        if subscription.isStarted, subscription.pending.isEmpty,
+            consumer.channel.canTakeDelivery(below: Limits.quorumBytesPerTick)
+        {
+            subscription.received = sequence
+            deliver(sequence, count, message, to: consumer, id)
+        } else if subscription.hasRoom {
+            subscription.received = sequence
+            subscription.hold(sequence, count, message)
+            if subscription.isStarted { consumer.channel.connection.noteStalled(consumer) }
+        } else {
+            subscription.isFull = true
+        }
+    }
+
+    /// The leader holds deliveries back until they are asked for.
+    func thereIsMore(for subscription: QuorumSubscription) {
+        subscription.isFull = true
+        if subscription.consumer == nil || (subscription.isStarted && subscription.pending.isEmpty) {
+            subscription.isFull = false
+            resume(subscription)
+        }
+    }
+
+    private func answerGet(
+        _ subscription: QuorumSubscription, _ sequence: UInt64, _ count: UInt32, _ message: UnsafeRawBufferPointer
+    ) {
+        if subscription.got[sequence] == nil, isGetting(subscription) {
+            // A new leader may send the old leader's delivery before the answer that says which request it is for.
+            subscription.early[sequence] = QuorumSubscription.Pending(
+                sequence: sequence, count: count, message: Array(message))
+            return
+        }
+        guard let waiting = subscription.got.removeValue(forKey: sequence),
+            let entry = entry(sequence, count, message, subscription.id)
+        else {
+            settle(subscription.id, sequence, .requeue)
+            return
+        }
+        readyCount = waiting.ready
+        node.answer(waiting.origin, .got(entry, queue))
+        // With automatic acknowledgement a sent message counts as received.
+        if waiting.isAutomaticAck { settle(subscription.id, sequence, .ack) }
+    }
+
+    /// Whether the queue has not answered a `basic.get` of a channel yet.
+    private func isGetting(_ subscription: QuorumSubscription) -> Bool {
+        requests.contains { if case .get(let other, _) = $0.request.kind { other === subscription } else { false } }
+    }
+
+    /// Requeues early deliveries that no request waits for any more.
+    private func giveEarlyBack(_ subscription: QuorumSubscription) {
+        guard !subscription.early.isEmpty, !isGetting(subscription) else { return }
+        let sequences = subscription.early.keys.sorted()
+        subscription.early = [:]
+        for sequence in sequences { settle(subscription.id, sequence, .requeue) }
+    }
+
+    /// The entry that the channel keeps for a delivery; nil if the message is malformed.
+    private func entry(
+        _ sequence: UInt64, _ count: UInt32?, _ message: UnsafeRawBufferPointer, _ consumer: UInt64
+    ) -> QueueEntry? {
+        guard let (record, bodyBytes) = node.store.allocate(delivered: message, count: count) else { return nil }
+        return QueueEntry(
+            sequence: sequence, subscription: consumer, record: record, bodyBytes: UInt32(clamping: bodyBytes),
+            flags: count ?? 0 > 0 ? QueueEntry.redelivered : 0)
+    }
+
+    private func deliver(
+        _ sequence: UInt64, _ count: UInt32, _ message: UnsafeRawBufferPointer, to consumer: Consumer, _ id: UInt64
+    ) {
+        // A first delivery to a consumer has no count, as in RabbitMQ. A malformed message stays unacknowledged in the queue.
+        guard let entry = entry(sequence, count == 0 ? nil : count, message, id) else { return }
+        consumer.channel.deliver(entry, from: consumer.queue, to: consumer)
+        consumer.wasServed = true
+        if consumer.isAutomaticAck { settle(id, sequence, .ack) }
+    }
+
+    func resume(_ consumer: Consumer) {
+        let id = consumer.subscription
+        guard let subscription = subscriptions[id] else { return }
+        subscription.isStarted = true
+        while consumer.channel.canTakeDelivery(below: Limits.quorumBytesPerTick), let next = subscription.popFirst() {
+            next.message.withUnsafeBytes { deliver(next.sequence, next.count, $0, to: consumer, id) }
+        }
+        if !subscription.pending.isEmpty {
+            consumer.channel.connection.noteStalled(consumer)
+        } else if subscription.isFull {
+            subscription.isFull = false
+            resume(subscription)
+        }
+    }
+
+    // MARK: Ending
+
+    /// The queue has been deleted before it answered.
+    func isGone(for request: QuorumRequest) {
+        // Nothing is left that a transaction could settle.
+        if case .prepare(let preparation) = request.kind { return preparation.answered(isWhole: true, in: node) }
+        node.answer(request.origin, .failed(.noQueue(queue.name, queue.virtualHost.name)))
+    }
+
+    func stopped(_ consumer: Consumer) {
+        guard let subscription = subscriptions[consumer.subscription] else { return }
+        guard consumer.unacked > 0 else { return end(subscription.id) }
+        // The client may still settle what it holds. The consumer ends with the last settlement.
+        tell { $0.detach(subscription.id, delivered: subscription.delivered) }
+        subscription.dropPending()
+    }
+
+    /// A consumer has ended: the queue requeues the deliveries that it holds.
+    func end(_ id: UInt64) {
+        guard let subscription = subscriptions[id] else { return }
+        forget(subscription)
+        // When the node stops, no client has failed: nothing that comes back counts towards the delivery limit.
+        tell { $0.end(id, delivered: node.isShuttingDown ? 0 : subscription.delivered) }
+    }
+}

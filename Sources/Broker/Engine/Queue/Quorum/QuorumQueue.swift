@@ -1,0 +1,435 @@
+internal import DequeModule
+internal import WarrenAMQP
+internal import WarrenJournal
+
+/// A node's stand-in for a quorum queue. It sends what this node's clients ask for to the queue's leader, as a stream
+/// of numbered commands, and hands the leader's answers and deliveries to the clients.
+///
+/// A command stays here until the leader says that it is applied. After a change of leaders all remaining commands are
+/// sent again, and consumers ask for deliveries that they may have missed. The log skips commands that it has applied
+/// already, so a failover neither loses nor doubles a message.
+final class QuorumQueue {
+    /// A batch on its way.
+    private struct Sent {
+        let first: UInt64
+        let last: UInt64
+        let bytes: [UInt8]
+    }
+
+    /// Owns this object. Not used any more when the queue is deleted.
+    unowned let queue: Queue
+    /// Unowned: the node outlives everything it owns.
+    unowned(unsafe) let node: Node
+    let settings: QuorumSettings
+    /// The limits that the queue must have: those of its declaration and of the policy in force.
+    private(set) var limits: QuorumLimits
+    /// Where dropped messages go; nil if they are discarded.
+    private(set) var deadLetters: DeadLetterTarget?
+
+    // Commands on their way to the leader.
+    private var next: UInt64 = 1
+    private var batch: QuorumBatch?
+    private var batchFirst: UInt64 = 0
+    private var sent = Deque<Sent>()
+    private(set) var sentBytes = 0
+    private var confirmed: UInt64 = 0
+    private var retryAt: Instant?
+    private var target = QuorumTarget()
+    private var isBusy = false
+    /// When the next timer for this queue fires.
+    private var watchedFor: Instant?
+    /// Settlements that wait, because the next ones may join them in one command.
+    private var settling: (consumer: UInt64, how: QuorumSettlement, sequences: ClosedRange<UInt64>)?
+
+    // Publishes, commits and requests that wait for the leader.
+    private var publishes = OutstandingPublishes()
+    var commits = Deque<(number: UInt64, end: any CommitWaiter)>()
+    /// By ascending numbers.
+    var requests = Deque<(number: UInt64, request: QuorumRequest)>()
+    var subscriptions: [UInt64: QuorumSubscription] = [:]
+    /// The pseudo-consumers that hold the `basic.get` deliveries of a channel, or of one request of the control plane.
+    var getters: [Origin: UInt64] = [:]
+    /// Ready messages, as last reported.
+    var readyCount = 0
+    private(set) var isDeleted = false
+
+    init(_ queue: Queue, _ settings: QuorumSettings, deadLetters: DeadLetterTarget?, node: Node) {
+        self.queue = queue
+        self.settings = settings
+        limits = settings.limits
+        self.deadLetters = deadLetters
+        self.node = node
+    }
+
+    var member: QuorumMember? { node.quorum.member(queue.id) }
+    /// How many publishes of this node's clients wait to be confirmed.
+    var waitingPublishes: Int { publishes.count }
+
+    // MARK: Commands
+
+    /// Adds a command to the batch and returns its number.
+    @inline(__always)
+    func command(_ write: (inout QuorumBatch) -> Void) -> UInt64 {
+        if batch == nil {
+            batchFirst = next
+            // The floor must not pass `confirmed`: a later publish may have been refused, and this node does not know
+            // it yet.
+            batch = QuorumBatch(
+                node: node.number, incarnation: node.incarnation, first: next,
+                floor: min(requests.first?.number ?? .max, confirmed + 1))
+            noteBusy()
+        }
+        // swift-format-ignore: NeverForceUnwrap
+        let byteCount = batch!.add(write)  // set before it is used
+        next &+= 1
+        if byteCount > QuorumBatch.fullBytes { sendBatch() }
+        return next &- 1
+    }
+
+    func noteBusy() {
+        guard !isBusy else { return }
+        isBusy = true
+        node.quorum.noteBusy(self)
+    }
+
+    /// Adds a command that the queue answers.
+    func ask(_ request: QuorumRequest, _ write: (inout QuorumBatch) -> Void) {
+        finishSettling()
+        // Added before the batch begins, so that the batch's floor is not above this request.
+        requests.append((next, request))
+        _ = command(write)
+    }
+
+    /// Adds a command that the queue does not answer.
+    func tell(_ write: (inout QuorumBatch) -> Void) {
+        finishSettling()
+        _ = command(write)
+    }
+
+    /// Sends the commands of this tick to the leader, and repeats older ones that are due.
+    func flush() {
+        isBusy = false
+        guard !isDeleted else {
+            // The queue takes no commands any more.
+            batch = nil
+            settling = nil
+            return
+        }
+        finishSettling()
+        sendBatch()
+        guard let due = retryAt, due <= node.now else { return }
+        retryAt = nil
+        sendAgain()
+    }
+
+    /// Sends the commands that have gathered.
+    private func sendBatch() {
+        guard let whole = batch.take() else { return }
+        let bytes = whole.finish()
+        sent.append(Sent(first: batchFirst, last: next - 1, bytes: bytes))
+        sentBytes += bytes.count
+        node.quorum.backlogChanged(by: bytes.count)
+        if target.node == nil { target.choose(member?.leader, or: candidates) }
+        // If older batches are due, `flush` sends all of them soon, in order.
+        let goesAgain = retryAt.map { $0 <= node.now } ?? false
+        if let node = target.node, !goesAgain, target.isKnown || sent.count == 1 { hand(bytes, to: node) }
+        if retryAt == nil { retryLater() }
+    }
+
+    private func retryLater() {
+        // If commands wait and no leader is known, the next node is asked soon.
+        let isUrgent = target.node == nil && !sent.isEmpty
+        retryAt = node.now.advanced(milliseconds: isUrgent ? Limits.quorumLeaderlessMilliseconds : patience)
+        watch()
+    }
+
+    /// How long an answer of the leader may take, in milliseconds.
+    private var patience: UInt64 {
+        Limits.quorumRetryMilliseconds + UInt64(sentBytes / Limits.quorumRetryBytes)
+    }
+
+    private func watch() {
+        guard let retryAt, watchedFor.map({ retryAt < $0 }) ?? true else { return }
+        watchedFor = retryAt
+        node.timers.insert(Timer(deadline: retryAt, target: .quorumQueue(queue.id)))
+    }
+
+    /// A timer of this queue has fired.
+    func timeIsDue() {
+        // A timer that an earlier one has replaced fires too.
+        guard let due = watchedFor, due <= node.now else { return }
+        watchedFor = nil
+        guard let retryAt else { return }
+        if retryAt <= node.now { noteBusy() } else { watch() }
+    }
+
+    /// The nodes to ask for the leader: the initial members, then all others, as the members may have changed.
+    private func candidates() -> [UInt32] {
+        let up = node.replicas.upNodes
+        return settings.members.filter(up.contains) + up.filter { !settings.members.contains($0) }
+    }
+
+    private func hand(_ bytes: [UInt8], to leader: UInt32) {
+        if leader == node.number {
+            member?.receive(bytes, from: leader, incarnation: node.incarnation)
+        } else {
+            node.cluster?.send(bytes, .quorumCommands, group: QuorumMember.group(of: queue.id), to: leader)
+        }
+    }
+
+    /// Sends all commands again that are not known to be applied.
+    private func sendAgain() {
+        let hasConsumerBehind = hasConsumerBehind
+        guard !sent.isEmpty || hasConsumerBehind else { return }
+        target.askAgain(member?.leader, or: candidates)
+        retryLater()
+        guard let node = target.node else { return }
+        for batch in target.isKnown ? sent[...] : sent.prefix(1) { hand(batch.bytes, to: node) }
+        guard hasConsumerBehind else { return }
+        for (_, subscription) in subscriptions.sorted(by: { $0.key < $1.key }) where subscription.mustResume {
+            resume(subscription)
+        }
+    }
+
+    /// Asks the leader for deliveries that a consumer has missed.
+    func resume(_ subscription: QuorumSubscription) {
+        subscription.isBehind = true
+        if retryAt == nil { retryLater() }
+        guard let leader = target.node else { return }
+        let resume = QuorumResume(
+            node: node.number, incarnation: node.incarnation, consumer: subscription.id, after: subscription.received)
+        if leader == node.number {
+            member?.resume(resume)
+        } else {
+            node.cluster?.send(
+                resume.encoded(), .quorumResume, group: QuorumMember.group(of: queue.id), to: leader)
+        }
+    }
+
+    /// Another policy is in force: the leader puts its limits into the log.
+    func limit(_ limits: QuorumLimits, deadLetters: DeadLetterTarget?) {
+        self.limits = limits
+        self.deadLetters = deadLetters
+        member?.limitsChanged()
+    }
+
+    // MARK: Leaders
+
+    /// The member here has learned of another leader, or has lost its leader.
+    func leaderChanged() {
+        // Also if commands go to this leader already: it has not been asked for missing deliveries.
+        leads(member?.leader)
+    }
+
+    private func leads(_ leader: UInt32?) {
+        target.leads(leader)
+        if leader != nil { beginAgain() }
+    }
+
+    private func beginAgain() {
+        // Deliveries from the old leader may have been lost with it, also the first ones of a consumer that still waits
+        // for its answer.
+        // order-free: each by itself
+        for subscription in subscriptions.values where subscription.isAttached || subscription.consumer != nil {
+            subscription.isBehind = true
+        }
+        retryAt = node.now
+        noteBusy()
+    }
+
+    /// A node has answered as only a leader does: it can be sent all waiting commands.
+    private func hasAnswered(_ leader: UInt32) {
+        guard target.hasAnswered(leader), sent.count > 1 else { return }
+        retryAt = node.now
+        noteBusy()
+    }
+
+    /// A node cannot be reached any more.
+    func peerDown(_ peer: UInt32) {
+        if target.node == peer { target.leads(nil) }
+        // Without a member here no event names the next leader, and the lost node may have led unnoticed.
+        if member == nil { beginAgain() }
+    }
+
+    /// A node can be reached again; what was on its way to it may have been lost with the link. If it leads, it may have
+    /// ended the consumers here.
+    func peerUp(_ peer: UInt32) {
+        if target.node == nil { target.choose(member?.leader, or: candidates) }
+        if target.node == peer, target.isKnown { return leads(peer) }
+        if target.node == peer || member == nil { beginAgain() }
+    }
+
+    // MARK: Answers
+
+    /// Handles a reply of the leader; false if it is malformed.
+    func receive(_ reply: UnsafeRawBufferPointer, from leader: UInt32) -> Bool {
+        guard var reader = QuorumReplyReader(reply) else { return false }
+        guard reader.incarnation == node.incarnation, !isDeleted else { return true }
+        while let item = reader.next() {
+            switch item {
+            case .confirmed(let number):
+                confirm(upTo: number)
+                hasAnswered(leader)
+            case .refused(let number): refuse(number)
+            case .gap:
+                hasAnswered(leader)
+                retryAt = node.now
+                noteBusy()
+            case .gone(let id): if let lost = subscriptions[id] { reattach(lost) }
+            case .resumed(let id): subscriptions[id]?.isBehind = false
+            case .more(let id): if let subscription = subscriptions[id] { thereIsMore(for: subscription) }
+            case .inDoubt(let name): node.rollForward.outbox(for: .queue(queue.id), in: node).ask(about: name)
+            case .redirect(let node): redirected(to: node, by: leader)
+            case .answer(let number, let answer, let value, let second): answered(number, answer, value, second)
+            case .delivery(let consumer, let sequence, let count, let message):
+                receive(consumer, sequence, count: count, message)
+            }
+        }
+        return !reader.isMalformed
+    }
+
+    private func redirected(to leader: UInt32, by asked: UInt32) {
+        guard member?.leader == nil else { return }
+        // A new leader names itself. Deliveries may have been lost with the old one.
+        if leader == asked { return leads(leader) }
+        guard target.node == asked || target.node == nil else { return }
+        if leader == 0 || !node.replicas.upNodes.contains(leader) {
+            target.leads(nil)
+            if retryAt != nil { retryLater() }
+        } else if leader != target.node {
+            leads(leader)
+        }
+    }
+
+    private func confirm(upTo number: UInt64) {
+        guard number > confirmed, number < next else { return }
+        confirmed = number
+        // The leader answers. It does not take again what its log has, so an early retry costs only the link. A retry
+        // that is due stays due: consumers may wait for it, and each confirm would put it off again.
+        if retryAt.map({ $0 > node.now }) ?? true {
+            retryAt = sent.isEmpty ? nil : node.now.advanced(milliseconds: Limits.quorumRetryMilliseconds)
+            watch()
+        }
+        forgetSent()
+        while let run = publishes.popFirst(through: number) { tell(run, isRefused: false) }
+        while let commit = commits.first, commit.number <= number {
+            commits.removeFirst()
+            commit.end.partEnded(isDone: true, in: node)
+        }
+    }
+
+    /// Forgets applied batches. A batch with an open request stays, because its answer may be lost.
+    func forgetSent() {
+        while let batch = sent.first, batch.last <= confirmed, batch.last < requests.first?.number ?? .max {
+            sent.removeFirst()
+            sentBytes -= batch.bytes.count
+            node.quorum.backlogChanged(by: -batch.bytes.count)
+        }
+    }
+
+    /// Refuses one publish. Otherwise it would be confirmed together with others.
+    private func refuse(_ number: UInt64) {
+        guard number > confirmed else { return }
+        if let refused = publishes.remove(number) { tell(refused, isRefused: true) }
+    }
+
+    private func tell(_ run: OutstandingPublishes.Run, isRefused: Bool) {
+        guard case .channel(let reference) = run.publisher else {
+            return node.answer(run.publisher, isRefused ? .failed(.queueIsFull) : .done)
+        }
+        guard let channel = node.channel(reference), channel.phase == .open else { return }
+        channel.settleConfirms(run.publish, through: run.last, isRefused: isRefused)
+        guard !isRefused, let recorder = node.recorder, recorder.isWatching else { return }
+        recorder.confirmed(queue: queue.id, count: Int(clamping: run.count), at: node.now)
+    }
+
+    // MARK: Publishing
+
+    /// Whether publishers must wait, because too many commands are on their way to the leader.
+    var isBackedUp: Bool {
+        sentBytes > (node.quorum.isBackedUp ? Limits.quorumQueueShareBytes : Limits.quorumQueueBacklogBytes)
+    }
+
+    /// Sends a message to the leader. `number` is that of the channel's publish in confirm mode: the leader's answer
+    /// settles it.
+    func publish(
+        _ record: RecordPosition, _ message: PublishedMessage, from channel: Channel?, number: UInt64?,
+        kind: PublishKind
+    ) {
+        guard !isDeleted else { return }
+        let command = node.store.withJournaledBytes(of: record) { bytes in
+            self.command {
+                $0.enqueue(
+                    bytes, isPersistent: message.isPersistent, lifetime: message.lifetime,
+                    needsRoom: kind == .keptDeadLetter)
+            }
+        }
+        guard let command, let number, let channel else { return }
+        publishes.add(number, of: .channel(channel.reference), command: command)
+    }
+
+    /// Answers a request of the control plane when the message that it has just published is in the queue, or when the
+    /// queue has refused it.
+    func answerWhenPublished(_ request: UInt64) {
+        publishes.add(1, of: .control(request), command: next - 1)
+    }
+
+    func commit(_ end: TransactionEnd) -> Bool {
+        finishSettling()
+        let last = next - 1
+        guard !isDeleted, last > confirmed else { return false }
+        commits.append((last, end))
+        return true
+    }
+
+    // MARK: Settling
+
+    func settle(_ delivery: UnackedDelivery, _ settlement: Settlement) -> Bool {
+        let how: QuorumSettlement =
+            switch settlement {
+            case .ack: .ack
+            case .requeue: .requeue
+            case .discard: .discard
+            }
+        return settle(delivery.entry.subscription, delivery.entry.sequence, how)
+    }
+
+    @discardableResult
+    func settle(_ consumer: UInt64, _ sequence: UInt64, _ how: QuorumSettlement) -> Bool {
+        guard !isDeleted, subscriptions[consumer] != nil else { return false }
+        if let open = settling, open.consumer == consumer, open.how == how,
+            open.sequences.upperBound &+ 1 == sequence
+        {
+            settling?.sequences = open.sequences.lowerBound...sequence
+            return true
+        }
+        finishSettling()
+        settling = (consumer, how, sequence...sequence)
+        noteBusy()
+        return true
+    }
+
+    func finishSettling() {
+        guard let open = settling else { return }
+        settling = nil
+        _ = command { $0.settle(open.consumer, open.how, open.sequences) }
+    }
+
+    // MARK: Ending
+
+    func deleted() {
+        isDeleted = true
+        node.quorum.backlogChanged(by: -sentBytes)
+        sent.removeAll()
+        sentBytes = 0
+        batch = nil
+        settling = nil
+        retryAt = nil
+        // Cleared first: a client that is told below may end its channel, which must not send anything to this queue.
+        (subscriptions, getters) = ([:], [:])
+        // The waiting publishes count as confirmed, as in a classic queue: their messages were deleted, not lost.
+        while let run = publishes.popFirst(through: .max) { tell(run, isRefused: false) }
+        while let commit = commits.popFirst() { commit.end.partEnded(isDone: true, in: node) }
+        while let waiting = requests.popFirst() { isGone(for: waiting.request) }
+    }
+}

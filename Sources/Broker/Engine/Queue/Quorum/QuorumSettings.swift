@@ -1,0 +1,82 @@
+internal import WarrenAMQP
+internal import WarrenRaft
+
+/// The settings in the declaration of a quorum queue (RabbitMQ, "Quorum Queues").
+struct QuorumSettings {
+    /// The nodes of its first members, ascending.
+    var members: [UInt32]
+    /// The membership that the group begins with.
+    var beginning: Membership
+    /// The limits in the declaration.
+    let limits: QuorumLimits
+    /// The limits that the log begins with. Earlier versions took a negative delivery limit for 0, and their logs must
+    /// still make the same queue. The leader then puts the right limits into the log.
+    let firstLimits: QuorumLimits
+
+    static let type = "quorum"
+    static let groupSize = "x-quorum-initial-group-size"
+    static let deliveryLimit = "x-delivery-limit"
+    static let leaderLocator = "x-queue-leader-locator"
+    static let deadLetterStrategy = "x-dead-letter-strategy"
+    static let atLeastOnce = "at-least-once"
+    /// The number of members if the declaration does not say it (RabbitMQ: `quorum_cluster_size`).
+    static let defaultGroupSize = 3
+
+    init(_ definition: QueueDefinition, _ limits: QueueLimits, deadLetters: DeadLetterTarget?) {
+        members = definition.members.isEmpty ? [1] : definition.members
+        beginning = Membership(voters: members.map { MemberID(node: $0) })
+        self.limits = QuorumLimits(definition, limits, policy: nil, deadLetters: deadLetters)
+        var first = self.limits
+        if let declared = definition.arguments[Self.deliveryLimit]?.integer, declared < 0 { first.deliveryLimit = 0 }
+        firstLimits = first
+    }
+
+    /// How many members a declaration asks for.
+    static func groupSize(_ arguments: FieldTable) -> Int {
+        arguments[groupSize]?.integer.map { Int(clamping: $0) } ?? defaultGroupSize
+    }
+
+    /// Refuses invalid values of the arguments that only quorum queues have.
+    static func check(_ reader: ArgumentReader) throws(ProtocolException) {
+        if try reader.count(groupSize) == 0 { throw reader.invalid(groupSize, "{value_zero,0}") }
+        if let locator = reader.arguments[leaderLocator], !["client-local", "balanced"].contains(locator.text ?? "") {
+            throw reader.invalid(leaderLocator, "invalid_queue_locator_arg")
+        }
+        if let strategy = try reader.text(deadLetterStrategy), strategy != "at-most-once", strategy != atLeastOnce {
+            throw reader.invalid(deadLetterStrategy, "invalid_dlx_strategy")
+        }
+    }
+
+    /// Refuses the properties that a quorum queue cannot have.
+    static func check(_ definition: QueueDefinition, queue: String, virtualHost: String) throws(ProtocolException) {
+        let refused = [
+            ("exclusive-owner", definition.exclusiveOwner != nil), ("non-durable", !definition.isDurable),
+            ("auto-delete", definition.isAutoDelete),
+        ]
+        for (property, isSet) in refused where isSet {
+            throw ProtocolException(
+                .preconditionFailed, "invalid property '\(property)' for queue '\(queue)' in vhost '\(virtualHost)'")
+        }
+    }
+}
+
+extension QuorumLimits {
+    /// The limits of a declaration and a policy. `limits` has combined their length and their TTL already.
+    init(_ definition: QueueDefinition, _ limits: QueueLimits, policy: Policy?, deadLetters: DeadLetterTarget?) {
+        // A negative number means no limit (RabbitMQ 4, "Quorum Queues": poison message handling).
+        let declared = definition.arguments[QuorumSettings.deliveryLimit]?.integer.flatMap { $0 < 0 ? nil : $0 }
+        let limiting = [policy?.doubt == nil ? declared : nil, policy?.number("delivery-limit")]
+        let deliveryLimit = limiting.compactMap { $0 }.min()
+        self.init(
+            maxLength: limits.maxLength, maxBytes: limits.maxBytes,
+            // RabbitMQ's quorum queues cannot dead-letter refused publishes. They drop their oldest messages instead.
+            rejectsPublishes: limits.rejectsPublishes && !limits.deadLettersRefused, messageTTL: limits.messageTTL,
+            deliveryLimit: deliveryLimit.map { UInt32(clamping: $0) }, deadLetters: deadLetters != nil,
+            hasSingleActiveConsumer: definition.hasSingleActiveConsumer)
+        // Only a queue that refuses publishes can bound what it keeps (RabbitMQ, "Quorum Queues": activating
+        // at-least-once dead-lettering).
+        let strategy =
+            definition.arguments[QuorumSettings.deadLetterStrategy] ?? policy?.definition["dead-letter-strategy"]
+        keepsDeadLetters = self.deadLetters && rejectsPublishes && strategy?.text == QuorumSettings.atLeastOnce
+    }
+}

@@ -1,0 +1,82 @@
+internal import DequeModule
+internal import WarrenJournal
+
+/// The deliveries of a quorum queue to one consumer of this node, or to the `basic.get`s of one channel.
+final class QuorumSubscription {
+    /// A delivery that its channel has no room for yet.
+    struct Pending {
+        let sequence: UInt64
+        let count: UInt32
+        let message: [UInt8]
+    }
+
+    /// The consumer's id in the queue.
+    let id: UInt64
+    /// A channel, or one request of the control plane.
+    let owner: Origin
+    /// Nil for `basic.get`.
+    let consumer: Consumer?
+    /// The sequence of the last delivery before the first gap.
+    var received: UInt64 = 0
+    var pending = Deque<Pending>()
+    var pendingBytes = 0
+    /// The queue has confirmed that it knows the consumer.
+    var isAttached = false
+    /// The consumer has started on its channel, so it may get deliveries.
+    var isStarted = false
+    /// Deliveries may be missing, and the leader has been asked for them.
+    var isBehind = false
+    /// Whether to ask for missing deliveries. A consumer that the queue has not confirmed is not in the queue yet.
+    var mustResume: Bool { isBehind && isAttached }
+    /// More deliveries came than may wait here. The rest is asked for when there is room.
+    var isFull = false
+    /// For `basic.get`, by sequence: the request that gets the delivery, how many ready messages are left, and whether
+    /// it is acknowledged automatically.
+    var got: [UInt64: (origin: Origin, ready: Int, isAutomaticAck: Bool)] = [:]
+
+    /// For `basic.get`: deliveries that came before the answer that says which request they are for.
+    var early: [UInt64: Pending] = [:]
+
+    init(id: UInt64, owner: Origin, consumer: Consumer?) {
+        self.id = id
+        self.owner = owner
+        self.consumer = consumer
+    }
+
+    var hasRoom: Bool {
+        pending.isEmpty || (pending.count < Limits.quorumPending && pendingBytes < Limits.quorumPendingBytes)
+    }
+
+    func hold(_ sequence: UInt64, _ count: UInt32, _ message: UnsafeRawBufferPointer) {
+        pending.append(Pending(sequence: sequence, count: count, message: Array(message)))
+        pendingBytes += message.count
+    }
+
+    /// The sequence of the last delivery that went on to the client.
+    var delivered: UInt64 { pending.first.map { $0.sequence - 1 } ?? received }
+
+    func dropPending() {
+        pending.removeAll()
+        pendingBytes = 0
+    }
+
+    func popFirst() -> Pending? {
+        guard let first = pending.popFirst() else { return nil }
+        pendingBytes -= first.message.count
+        return first
+    }
+}
+
+/// A client's request that a quorum queue answers through the log.
+struct QuorumRequest {
+    enum Kind {
+        case attach(QuorumSubscription)
+        case get(QuorumSubscription, isAutomaticAck: Bool)
+        case purge
+        case prepare(Preparation)
+        case count
+    }
+
+    let kind: Kind
+    let origin: Origin
+}

@@ -1,0 +1,54 @@
+internal import WarrenAMQP
+internal import WarrenJournal
+
+/// The two ends of a relay on a channel: publishes that another node sends, and settlements that go to a home.
+extension Channel {
+    /// The route and the key of a publish that another node has routed; nil if the bytes are malformed.
+    func relayRoute(_ payload: UnsafeRawBufferPointer) -> (route: Route, key: UnsafeRawBufferPointer)? {
+        guard let (key, ids, kind) = RelayPublish.decode(payload), let relays = node.cluster?.relays else {
+            return nil
+        }
+        if let known = lastRoute, known.answers(payload, version: node.topology.version) {
+            return (known, key)
+        }
+        // Deleted queues are left out. If another node leads a queue by now, the message is refused, or passed on with
+        // its transaction.
+        let queues = ids.compactMap { node.queue(id: $0) }.filter { !$0.isForReplies }
+        let route = Route(
+            key: Array(payload), virtualHost: connection.virtualHost, exchange: relays.exchange, queues: queues,
+            dependsOnHeaders: false, version: node.topology.version, isRelayed: true,
+            kind: kind, replies: ids.compactMap { ReplyAddress(node: node.number, id: $0) })
+        lastRoute = route
+        return (route, key)
+    }
+
+    /// Makes the publishes since the last mark a transaction of the node at the other end.
+    func receiveRelayMark(_ payload: UnsafeRawBufferPointer) throws(ProtocolException) {
+        var reader = WireReader(payload.dropFirst(4))
+        guard let mark = try? RelayMark(decoding: &reader), reader.remaining == 0, transaction != nil else {
+            throw ProtocolException(.frameError, "the end of a transaction on a relay that cannot be read")
+        }
+        transaction?.marks.append((transaction?.publishes.count ?? 0, mark.transaction, mark.isRepeated))
+    }
+
+    /// Sends a settlement to the node that made the delivery. Returns that node, or nil if it has forgotten it.
+    func settleRelayed(_ delivery: UnackedDelivery, _ settlement: Settlement) -> UInt32? {
+        // order-free: there is one at most
+        guard let relay = connection.relays.values.first(where: { $0.number == delivery.entry.relay }),
+            let inner = relay.known(reference), relay.settle(delivery, settlement, on: inner)
+        else { return nil }
+        return relay.home
+    }
+
+    /// The channel ends while a settlement of many deliveries is under way. Tells queues on other nodes and quorum queues
+    /// the rest of it now: they would requeue those messages. For queues here `Returning` carries it out.
+    func settleDecidedOnOtherNodes() {
+        guard let decided = unacked.decided else { return }
+        _ = unacked.update(after: 0, limit: .max) { delivery, queue in
+            if delivery.state == .held, delivery.tag <= decided.upTo {
+                if !queue.isLocal { queue.forward(decided.settlement, of: delivery, on: self) }
+            }
+            return nil
+        }
+    }
+}

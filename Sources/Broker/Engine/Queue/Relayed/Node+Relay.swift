@@ -1,0 +1,21 @@
+internal import WarrenAMQP
+
+/// Clients of other nodes.
+extension Node {
+    /// Opens a connection for a client of another node that uses queues here. That node has already authenticated the
+    /// client.
+    func acceptRelay(for client: RelayClient, in host: VirtualHost) -> Connection {
+        lastConnection += 1
+        let connection = Connection(
+            id: ConnectionID(lastConnection), node: self, peer: client.peer, local: client.local, virtualHost: host,
+            isFromThisMachine: true, isRelay: true)
+        connection.user = client.user
+        connection.frameMax = Limits.frameMax
+        connection.channelMax = 0
+        connection.clientProperties = ["capabilities": .table(["consumer_cancel_notify": .boolean(true)])]
+        connection.phase = .open
+        connections[connection.id] = connection
+        watchDeliveryAcks()
+        return connection
+    }
+}

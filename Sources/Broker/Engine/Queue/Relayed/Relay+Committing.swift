@@ -1,0 +1,69 @@
+internal import WarrenAMQP
+
+/// The transactions of a relay's channels on the home node.
+extension Relay {
+    /// Something was published or settled on a channel. On a transactional channel it waits for a commit.
+    func noteUse(of channel: RelayChannel) {
+        guard channel.isTransactional else { return }
+        channel.isUncommitted = true
+        mayBeUncommitted = true
+    }
+
+    /// Tells the home what a client has decided about a delivery; false if the home has forgotten the delivery or did
+    /// not make it.
+    func settle(_ delivery: UnackedDelivery, _ settlement: Settlement, on channel: RelayChannel) -> Bool {
+        let entry = delivery.entry
+        guard entry.relay == number, !channel.isClosing,
+            delivery.tag > channel.lastEarlierTag
+        else { return false }
+        switch settlement {
+        case .ack: send(BasicAck(deliveryTag: entry.sequence), on: channel)
+        case .requeue: send(BasicReject(deliveryTag: entry.sequence, requeue: true), on: channel)
+        case .discard: send(BasicReject(deliveryTag: entry.sequence, requeue: false), on: channel)
+        }
+        noteUse(of: channel)
+        return true
+    }
+
+    /// Commits what was settled outside the client's own transactions.
+    func commitLoose() {
+        mayBeUncommitted = false
+        for channel in channels.values.sorted(by: { $0.number < $1.number })
+        where channel.isUncommitted && !channel.isClosing {
+            if isCommitting(channel) { mayBeUncommitted = true } else { commit(channel, for: nil) }
+        }
+    }
+
+    /// Whether the client's own commit is under way. It commits this channel later, when its other steps are done.
+    private func isCommitting(_ channel: RelayChannel) -> Bool {
+        if channel.isKept { return true }
+        guard let client = channel.client.flatMap(node.channel), case .ending? = client.waiting else { return false }
+        return true
+    }
+
+    func commit(_ channel: RelayChannel, for end: (any CommitWaiter)?) {
+        channel.isUncommitted = false
+        channel.commits.append(end)
+        send(TxCommit(), on: channel)
+    }
+
+    // MARK: Ended clients
+
+    /// The client's channel has ended, but its commit still has to settle deliveries of this home. Ends the consumers
+    /// and returns the relay's channel, which stays open until `letGo`. Nil if there is none.
+    func keep(_ client: ChannelReference) -> RelayChannel? {
+        guard let channel = known(client), !channel.isClosing else { return nil }
+        channel.isKept = true
+        for tag in channel.consumers.sortedNames { send(BasicCancel(consumerTag: tag), on: channel) }
+        return channel
+    }
+
+    /// The settlements have been sent: commits them and closes the channel.
+    func letGo(_ channel: RelayChannel) {
+        guard !isOver else { return }
+        channel.isKept = false
+        if channel.isUncommitted, !channel.isClosing { commit(channel, for: nil) }
+        close(channel)
+        if isClosing { closeUnlessKept() }
+    }
+}

@@ -1,0 +1,458 @@
+internal import DequeModule
+internal import WarrenAMQP
+internal import WarrenBasics
+
+/// Gives a client the use of queues on one other node, their home. It is the AMQP client of an ordinary connection
+/// there, whose bytes travel in frames of the link (see `RelayEnd`).
+///
+/// Each client connection has a relay of its own for each home, opened on first use, so that a slow client blocks no
+/// other client: the home may send more only when the client's socket has taken what came before.
+final class Relay {
+    /// A delivery that the client's channel has not taken yet.
+    struct Delivery {
+        let entry: QueueEntry
+        let consumer: Consumer
+        let channel: RelayChannel
+    }
+
+    let number: UInt64
+    let home: UInt32
+    /// The client's connection; nil if the node itself uses the relay.
+    private let owner: ConnectionID?
+    unowned(unsafe) let relays: Relays
+    var node: Node { relays.node }
+    /// The outbox whose transactions the relay carries, if it carries the node's own.
+    weak var transactions: TransactionOutbox?
+    private var window = RelayWindow()
+    var outbox = RelayOutbox()
+    /// The first part of a frame that is not complete yet.
+    private var inbox: [UInt8] = []
+    /// Whether `inbox` begins with the end of a consumer, which the client must not see before its last deliveries.
+    private var isHeldUp = false
+    /// Answers from the home that wait until this node has applied the metadata up to `earlyIndex`. Only the node's own
+    /// transactions need this: if another node leads a mirrored queue by now, this node must know it before it takes
+    /// the home's answer for a success.
+    private var early: [UInt8] = []
+    private var earlyIndex: UInt64 = 0
+    /// The metadata index that the home had applied when it sent the latest bytes.
+    private(set) var homeIndex: UInt64 = 0
+    /// By their numbers on the relay.
+    private(set) var channels: [UInt16: RelayChannel] = [:]
+    private var byClient: [ChannelReference: RelayChannel] = [:]
+    private var notices: RelayChannel?
+    private var deliveries = Deque<Delivery>()
+    /// The metadata index that the home must have applied before it reads what is sent.
+    private var neededIndex: UInt64 = 0
+    private var isNoted = false
+    /// A channel may have something uncommitted.
+    var mayBeUncommitted = false
+    /// The client may not publish until the relay has room again.
+    private var isHoldingReader = false
+    /// The client's connection has ended. The home still carries out what was sent before.
+    private(set) var isClosing = false
+    private(set) var isOver = false
+    /// The home or the link to it is gone: deliveries no longer wait for room.
+    private var isHomeGone = false
+
+    init(number: UInt64, home: UInt32, owner: ConnectionID?, in relays: Relays) {
+        self.number = number
+        self.home = home
+        self.owner = owner
+        self.relays = relays
+    }
+
+    var connection: Connection? { owner.flatMap { node.connections[$0] } }
+
+    // MARK: Channels
+
+    /// The relay's channel for a client's channel, in the same modes. It is opened on first use.
+    func channel(for client: Channel) -> RelayChannel {
+        let reference = client.reference
+        let channel =
+            byClient[reference]
+            ?? open(preferring: client.number, for: reference, lastEarlierTag: client.lastDeliveryTag)
+        byClient[reference] = channel
+        if client.isConfirming, !channel.isConfirming {
+            channel.isConfirming = true
+            send(ConfirmSelect(noWait: true), on: channel)
+        }
+        if client.transaction != nil, !channel.isTransactional {
+            channel.isTransactional = true
+            send(TxSelect(), on: channel)
+        }
+        if client.channelPrefetch != channel.channelPrefetch { limit(channel, to: client.channelPrefetch) }
+        return channel
+    }
+
+    /// The relay's channel for a client's channel, if there is one.
+    func known(_ reference: ChannelReference) -> RelayChannel? { byClient[reference] }
+
+    /// Opens a channel that belongs to no client, for one request of the control plane or for a `TransactionOutbox`.
+    func openForControl() -> RelayChannel { open(preferring: 1, for: nil, lastEarlierTag: 0) }
+
+    /// The channel for messages that get no confirm; see `Publisher.notice`.
+    func channelForNotices() -> RelayChannel {
+        if let known = notices, channels[known.number] === known, !known.isClosing { return known }
+        let channel = openForControl()
+        notices = channel
+        return channel
+    }
+
+    private func open(
+        preferring number: UInt16, for reference: ChannelReference?, lastEarlierTag: UInt64
+    ) -> RelayChannel {
+        var free = number
+        // There is always a free number: a client has fewer channels than numbers, and few are closing at a time.
+        while free == 0 || channels[free] != nil { free &+= 1 }
+        let channel = RelayChannel(number: free, client: reference, lastEarlierTag: lastEarlierTag)
+        channels[free] = channel
+        send(ChannelOpen(), on: channel)
+        return channel
+    }
+
+    /// The client's channel has ended: closes the relay's channel, so that the home requeues its deliveries.
+    func end(_ client: ChannelReference) {
+        // A commit closes the channel that it keeps.
+        guard let channel = byClient[client], !channel.isKept else { return }
+        byClient[client] = nil
+        close(channel)
+    }
+
+    func close(_ channel: RelayChannel) {
+        guard !channel.isClosing else { return }
+        channel.isClosing = true
+        send(ChannelClose(replyCode: 200), on: channel)
+        drop(channel)
+    }
+
+    /// Drops everything that this node holds for a channel.
+    func drop(_ channel: RelayChannel) {
+        if let content = channel.content { content.assembly.abandon(in: node) }
+        channel.content = nil
+        channel.question = nil
+        channel.consumers.removeAll()
+        channel.attaching.removeAll()
+        channel.leaving.removeAll()
+        // The home carries out a commit that it was asked for, but its result is not awaited any more.
+        for end in channel.commits { end?.partEnded(isDone: false, in: node) }
+        channel.commits = []
+        channel.transactions?.lost()
+        channel.transactions = nil
+        let gone = deliveries.filter { $0.channel === channel }
+        guard !gone.isEmpty else { return }
+        deliveries.removeAll { $0.channel === channel }
+        for delivery in gone { node.store.release(delivery.entry.record) }
+        // The home needs room to finish, even if no client is left.
+        if !isOver, deliveries.isEmpty { resume() }
+    }
+
+    /// The home has closed a channel, or has answered that it is closed.
+    func closed(_ channel: RelayChannel) {
+        channels[channel.number] = nil
+        if let client = channel.client, byClient[client] === channel { byClient[client] = nil }
+        if isHoldingReader { noteSending() }
+    }
+
+    /// Passes a channel-wide prefetch on to the home. Each home applies it to its own queues, so a channel that
+    /// consumes from several nodes may get that many deliveries from each.
+    func limit(_ channel: RelayChannel, to count: Int) {
+        channel.channelPrefetch = count
+        send(BasicQos(prefetchCount: UInt16(clamping: count), global: true), on: channel)
+    }
+
+    // MARK: Out
+
+    func send(_ method: some MethodPayload, on channel: RelayChannel) {
+        outbox.append(method, on: channel.number)
+        noteSending()
+    }
+
+    /// What is sent from here on refers to this queue: the home must know the queue before it reads that.
+    func needs(_ queue: Queue) { if !queue.isForReplies { needs(queue.mirroring?.index ?? queue.id) } }
+    func needs(_ index: UInt64) { neededIndex = max(neededIndex, index) }
+
+    func noteSending() {
+        guard !isNoted else { return }
+        isNoted = true
+        relays.noteSending(number)
+    }
+
+    /// Sends as much as the home has room for.
+    func send() {
+        isNoted = false
+        if mayBeUncommitted { commitLoose() }
+        while window.sendable > 0, !outbox.isEmpty {
+            let bytes = outbox.dequeue(min(window.sendable, Limits.relayPieceBytes), in: node) { [self] in
+                node.later(
+                    .control { [self] _ in
+                        outbox.fetched()
+                        noteSending()
+                        return true
+                    })
+            }
+            guard !bytes.isEmpty else { break }
+            window.sent(bytes.count)
+            relays.member.write(.relayBytes, number, to: home) {
+                $0.appendNumber(neededIndex)
+                $0 += bytes
+            }
+        }
+        // Tells the home that the client is gone, behind all that the client has sent. While the home reads no
+        // publishes, it would not find out, and keep the deliveries. With transactions it must read on: they may
+        // settle these deliveries.
+        // order-free: whether there is any
+        if isClosing, outbox.isEmpty, !channels.values.contains(where: \.isTransactional) {
+            relays.member.write(.relayWindow, number, to: home) { $0.appendNumber(UInt64(0)) }
+        }
+        if let transactions, !isBackedUp { transactions.hasRoom() }
+        if isHoldingReader, waitingBytes < Limits.relayWaitingBytes / 2, channels.count < Limits.relayChannels {
+            letRead()
+        }
+    }
+
+    private func letRead() {
+        guard !node.alarms.isShort else { return }
+        isHoldingReader = false
+        connection?.memoryIsFree()
+    }
+
+    /// Memory of the buffers, without the messages themselves.
+    var residentBytes: Int { inbox.count + outbox.residentBytes }
+
+    private var waitingBytes: Int { outbox.byteCount + window.underWay }
+    /// Whether the node itself must wait before it publishes more.
+    var isBackedUp: Bool { waitingBytes > Limits.relayWaitingBytes }
+
+    /// Whether the client must wait before it publishes more.
+    func mustWait() -> Bool {
+        guard waitingBytes > Limits.relayWaitingBytes || channels.count > Limits.relayChannels else { return false }
+        isHoldingReader = true
+        return true
+    }
+
+    // MARK: In
+
+    func receive(_ frame: ClusterFrame) throws(ClusterFrame.Failure) {
+        switch frame.kind {
+        case .relayBytes:
+            var reader = ByteReader(frame.payload)
+            guard let index = reader.uint64() else { throw .malformed }
+            let bytes = reader.rest
+            guard window.received(bytes.count) else { throw .malformed }
+            homeIndex = max(homeIndex, index)
+            guard transactions == nil || early.isEmpty && index <= node.topology.index else {
+                early += bytes
+                earlyIndex = max(earlyIndex, index)
+                return relays.waitForMetadata(number)
+            }
+            try receive(bytes)
+        case .relayWindow:
+            guard let count = frame.payload.firstNumber, window.granted(Int(clamping: count)) else {
+                throw .malformed
+            }
+            noteSending()
+        case .relayClosed:
+            lost()
+        default:
+            throw .malformed
+        }
+    }
+
+    /// Reads the bytes that have waited until this node knew as much of the metadata as the home.
+    func feed() {
+        guard !early.isEmpty, !isOver else { return }
+        guard earlyIndex <= node.topology.index else { return relays.waitForMetadata(number) }
+        let bytes = early
+        early = []
+        goOn(with: bytes)
+    }
+
+    /// Handles bytes that had to wait.
+    private func goOn(with bytes: [UInt8]) {
+        do throws(ClusterFrame.Failure) {
+            try bytes.withUnsafeBufferPointer { bytes throws(ClusterFrame.Failure) in
+                try receive(UnsafeRawBufferPointer(bytes))
+            }
+        } catch {
+            relays.member.linkReset(home)
+        }
+    }
+
+    private func receive(_ bytes: UnsafeRawBufferPointer) throws(ClusterFrame.Failure) {
+        var whole = inbox
+        inbox = []
+        let used: Int
+        if whole.isEmpty {
+            used = try receiveFrames(bytes)
+            whole += bytes.dropFirst(used)
+        } else {
+            whole += bytes
+            used = try whole.withUnsafeBufferPointer { bytes throws(ClusterFrame.Failure) in
+                try receiveFrames(UnsafeRawBufferPointer(bytes))
+            }
+            whole.removeFirst(used)
+        }
+        guard !isOver else { return }
+        inbox = whole
+        window.consume(used)
+        if !deliver() { grant() }
+    }
+
+    /// Handles the complete frames, up to one that must wait; returns how many bytes they have.
+    private func receiveFrames(_ bytes: UnsafeRawBufferPointer) throws(ClusterFrame.Failure) -> Int {
+        isHeldUp = false
+        var used = 0
+        while used < bytes.count, !isOver {
+            let frame: ParsedFrame?
+            do throws(FrameError) {
+                frame = try FrameParser.next(
+                    UnsafeRawBufferPointer(rebasing: bytes[used...]), maxFrameSize: Limits.frameMax)
+            } catch {
+                throw .malformed
+            }
+            guard let frame else { break }
+            // What the consumer was sent comes first: with automatic acks the home counts it as acknowledged.
+            if frame.endsConsumer, deliver() {
+                isHeldUp = true
+                break
+            }
+            used += frame.byteCount
+            try receive(frame)
+        }
+        return used
+    }
+
+    private func grant() {
+        guard let count = window.grant() else { return }
+        relays.member.write(.relayWindow, number, to: home) { $0.appendNumber(UInt64(count)) }
+    }
+
+    // MARK: Deliveries
+
+    func arrived(_ delivery: Delivery) { deliveries.append(delivery) }
+
+    /// Delivers as much as the client's channels have room for; returns whether deliveries are left. If the home is gone,
+    /// consumers with automatic acks get everything now, and the home requeues what is for the others.
+    @discardableResult
+    func deliver() -> Bool {
+        while let next = deliveries.first {
+            guard let client = next.channel.client.flatMap(node.channel), client.phase == .open,
+                !client.connection.isCloseAsked, !next.consumer.isCancelled,
+                // A message that counts as acknowledged goes on also if its queue has moved or is deleted: no node has
+                // it any more.
+                next.consumer.isAutomaticAck
+                    || !isHomeGone && !next.consumer.queue.isDeleted && next.consumer.queue.relayed?.home == home
+            else {
+                deliveries.removeFirst()
+                giveBack(next.entry, on: next.channel, isAutomaticAck: next.consumer.isAutomaticAck)
+                continue
+            }
+            guard client.canTakeDelivery(below: Limits.relayedBytesPerTick) else {
+                if isHomeGone {
+                    deliveries.removeFirst()
+                    client.deliverLast(next.entry, to: next.consumer)
+                    continue
+                }
+                client.connection.noteStalled(self)
+                return true
+            }
+            deliveries.removeFirst()
+            client.deliver(next.entry, from: next.consumer.queue, to: next.consumer)
+        }
+        return false
+    }
+
+    /// The client's connection has room again, or nothing waits for it any more.
+    func resume() {
+        guard !deliver() else { return }
+        // Also without deliveries: they may have gone with their channel, and the home waits for room.
+        guard isHeldUp else { return grant() }
+        // Not now: the frames that were held up end consumers, and the caller may be going through them.
+        node.later(
+            .control { [self] _ in
+                if isHeldUp, !isOver { goOn(with: []) }
+                return true
+            })
+    }
+
+    /// Requeues a delivery that the client has not seen.
+    func giveBack(_ entry: QueueEntry, on channel: RelayChannel, isAutomaticAck: Bool) {
+        node.store.release(entry.record)
+        guard !channel.isClosing, !isAutomaticAck else { return }
+        send(BasicReject(deliveryTag: entry.sequence, requeue: true), on: channel)
+        noteUse(of: channel)
+    }
+
+    // MARK: Ends
+
+    /// The client's connection has ended. The home first carries out what was sent before, as for a client that asks to
+    /// close.
+    func close() {
+        guard !isClosing, !isOver else { return }
+        isClosing = true
+        closeUnlessKept()
+    }
+
+    /// Asks the home to close, unless a commit still needs one of the channels.
+    func closeUnlessKept() {
+        // order-free: whether there is any
+        guard !channels.values.contains(where: \.isKept) else { return }
+        var writer = WireWriter()
+        writer.writeMethodFrame(ConnectionClose(replyCode: 200), channel: 0)
+        outbox.append(writer.bytes)
+        noteSending()
+    }
+
+    /// The home or the link to it is gone. Whether it has carried out the open requests is unknown, and it requeues
+    /// what it had delivered.
+    func lost() {
+        guard !isHomeGone else { return }
+        isHomeGone = true
+        // Consumers with automatic acks first get what has arrived, also behind a frame that was held up: the home has
+        // counted it as acknowledged.
+        deliver()
+        if isHeldUp { goOn(with: []) }
+        isOver = true
+        relays.forget(self)
+        connection?.relays[home] = nil
+        let ending = channels.values.sorted { $0.number < $1.number }
+        var unsent = outbox.discard(in: node)
+        channels = [:]
+        byClient = [:]
+        for channel in ending {
+            let subscribed = (Array(channel.consumers.values) + channel.attaching.values).sorted { $0.tag < $1.tag }
+            let question = channel.question
+            let unconfirmed = channel.allUnconfirmed()
+            channel.isClosing = true
+            let client = channel.client.flatMap(node.channel)
+            drop(channel)
+            unsent -= unconfirmed.count
+            if let client { nack(unconfirmed, on: client) }
+            for consumer in subscribed where !consumer.isCancelled {
+                if consumer.queue.keeps(consumer) {
+                    relays.attachLater(to: consumer.queue)
+                } else {
+                    client?.queueDeleted(under: consumer)
+                }
+            }
+            if let question { question.relayed.isDown(for: question) }
+        }
+        // Publishes without a confirm are counted as dropped. Transactions are sent again.
+        if transactions == nil { node.statistics.messages.dropUnroutable &+= UInt64(max(0, unsent)) }
+        if isHoldingReader { letRead() }
+    }
+
+    private func nack(_ numbers: [UInt64], on client: Channel) {
+        guard client.phase == .open, !numbers.isEmpty else { return }
+        for number in numbers { client.confirms.settle(number, through: number, refused: true) }
+        client.noteConfirms()
+    }
+}
+
+extension ParsedFrame {
+    /// Whether the frame tells the end of a consumer, or of a channel with its consumers.
+    fileprivate var endsConsumer: Bool {
+        guard type == .method, let id = MethodID(payload: payload) else { return false }
+        return id == BasicCancelOK.id || id == BasicCancel.id || id == ChannelClose.id
+    }
+}

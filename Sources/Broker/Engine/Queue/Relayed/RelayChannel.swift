@@ -1,0 +1,108 @@
+internal import DequeModule
+internal import WarrenAMQP
+
+/// One channel of a relay. On the home it stands for a channel of a client here.
+final class RelayChannel {
+    /// A request that the home has not answered yet.
+    struct Question {
+        /// Keeps the queue alive, because `relayed` does not.
+        let queue: Queue
+        let relayed: RelayedQueue
+        let origin: Origin
+        /// The request, if the next leader can carry it out too.
+        var request: Request?
+        /// The consumer that the request starts, if it starts one.
+        var consumer: Consumer?
+        /// The tag of the consumer that the request cancels, if it cancels one.
+        var cancelled: String?
+    }
+
+    /// A message that has not arrived completely.
+    struct Content {
+        enum Purpose {
+            case delivery(Consumer?)
+            case answer
+        }
+
+        let purpose: Purpose
+        let tag: UInt64
+        let isRedelivered: Bool
+        var assembly: PublishAssembly
+    }
+
+    /// The number on the relay: that of the client's channel, if it is free.
+    let number: UInt16
+    /// The client's channel; nil if the node itself uses the channel.
+    let client: ChannelReference?
+    /// Deliveries of the client up to this tag did not come through this channel, so it ignores their settlements.
+    let lastEarlierTag: UInt64
+
+    var isConfirming = false
+    var isTransactional = false
+    var prefetch = 0
+    var channelPrefetch = 0
+    /// The client's publish numbers from `firstUnconfirmed` on; 0 for a publish that is confirmed.
+    private var unconfirmed = Deque<UInt64>()
+    private var firstUnconfirmed: UInt64 = 1
+    /// The watched queues that unconfirmed publishes went to, by the client's publish numbers.
+    private var watched: [UInt64: [UInt64]] = [:]
+    /// Consumers that the home has started and not ended, by the client's consumer tags.
+    var consumers = NameTable<Consumer>()
+    /// Consumers that move to this home and that it has not accepted yet.
+    var attaching = NameTable<Consumer>()
+    /// Consumers that have moved to another home. Until this one confirms their end, it may still send deliveries.
+    var leaving = NameTable<Consumer>()
+    var question: Question?
+    /// Whether the open transaction on the home contains anything.
+    var isUncommitted = false
+    /// Commits that the home has not answered yet, oldest first; nil if no client waits for the result.
+    var commits = Deque<(any CommitWaiter)?>()
+    var content: Content?
+    /// The outbox whose transactions the channel carries, if it carries the node's own.
+    weak var transactions: TransactionOutbox?
+    /// The client's channel has ended, and a commit of it still has settlements to send.
+    var isKept = false
+    /// Closed here; the home has not confirmed it yet.
+    var isClosing = false
+
+    init(number: UInt16, client: ChannelReference?, lastEarlierTag: UInt64) {
+        self.number = number
+        self.client = client
+        self.lastEarlierTag = lastEarlierTag
+    }
+
+    /// Remembers the client's number of a publish that the home will confirm.
+    func published(_ number: UInt64) { unconfirmed.append(number) }
+
+    /// The home has confirmed or refused publishes; returns the client's numbers for them.
+    func confirmed(_ tag: UInt64, multiple: Bool) -> [UInt64] {
+        var numbers: [UInt64] = []
+        if multiple {
+            while firstUnconfirmed <= tag, let number = unconfirmed.popFirst() {
+                firstUnconfirmed += 1
+                if number != 0 { numbers.append(number) }
+            }
+        } else if tag >= firstUnconfirmed, tag - firstUnconfirmed < UInt64(unconfirmed.count) {
+            let place = Int(tag - firstUnconfirmed)
+            if unconfirmed[place] != 0 { numbers.append(unconfirmed[place]) }
+            unconfirmed[place] = 0
+            while unconfirmed.first == 0 {
+                unconfirmed.removeFirst()
+                firstUnconfirmed += 1
+            }
+        }
+        return numbers
+    }
+
+    /// Remembers the watched queues that a publish went to, until it is confirmed.
+    func watch(_ number: UInt64, to queues: [UInt64]) { watched[number] = queues }
+
+    /// Removes and returns the watched queues that these publishes went to, once for each publish.
+    func watchedQueues(of numbers: [UInt64]) -> [UInt64] {
+        guard !watched.isEmpty else { return [] }
+        return numbers.flatMap { watched.removeValue(forKey: $0) ?? [] }
+    }
+
+    /// Removes all publishes that the home has not confirmed, and returns the client's numbers for them.
+    func allUnconfirmed() -> [UInt64] { confirmed(.max, multiple: true) }
+}

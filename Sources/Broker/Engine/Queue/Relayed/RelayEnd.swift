@@ -1,0 +1,140 @@
+internal import WarrenAMQP
+internal import WarrenBasics
+
+/// The home's end of a relay: the transport of an ordinary connection, which moves its bytes over the link. That
+/// connection does everything the client needs here: it keeps unacknowledged deliveries, limits them by prefetch,
+/// confirms publishes after the disk has them, and requeues deliveries when the client goes.
+final class RelayEnd: Transport {
+    let number: UInt64
+    let peer: UInt32
+    let connection: Connection
+    private unowned(unsafe) let relays: Relays
+    private var window = RelayWindow()
+    /// Received bytes that the connection has not taken yet.
+    private var inbox: [UInt8] = []
+    private var outbox = RelayOutbox()
+    /// The metadata index that this node must have applied before the connection reads the received bytes.
+    private var neededIndex: UInt64 = 0
+    private var isFeeding = false
+    private var isWaiting = false
+    /// The connection left `inbox` because it did not want to read. Otherwise a part of a frame is left.
+    private var hasStopped = false
+    private var isNoted = false
+    private var isFull = false
+
+    init(number: UInt64, peer: UInt32, connection: Connection, in relays: Relays) {
+        self.number = number
+        self.peer = peer
+        self.connection = connection
+        self.relays = relays
+        connection.transport = self
+    }
+
+    // MARK: In
+
+    func receive(_ frame: ClusterFrame) throws(ClusterFrame.Failure) {
+        switch frame.kind {
+        case .relayBytes:
+            var reader = ByteReader(frame.payload)
+            guard let index = reader.uint64() else { throw .malformed }
+            let bytes = reader.rest
+            guard window.received(bytes.count) else { throw .malformed }
+            neededIndex = max(neededIndex, index)
+            inbox += bytes
+            feed()
+        case .relayWindow:
+            guard let count = frame.payload.firstNumber, window.granted(Int(clamping: count)) else {
+                throw .malformed
+            }
+            // What the client has settled must not go back, and is settled in turn: behind the publishes before it.
+            if count == 0 { connection.isClientGone = connection.heldBackBytes == 0 && !hasUnreadSettlement }
+            noteSending()
+        case .relayClosed:
+            lost()
+        default:
+            throw .malformed
+        }
+    }
+
+    /// Gives the received bytes to the connection, once this node knows the queues that they name.
+    func feed() {
+        isWaiting = false
+        guard !isFeeding, !inbox.isEmpty else { return }
+        guard relays.node.topology.index >= neededIndex else {
+            isWaiting = true
+            return relays.waitForMetadata(number)
+        }
+        isFeeding = true
+        let used = inbox.withUnsafeBytes { relays.node.receive($0, on: connection, now: relays.node.now) }
+        inbox.removeFirst(used)
+        isFeeding = false
+        hasStopped = !connection.wantsReading
+        window.consume(used)
+        if let count = window.grant() {
+            relays.member.write(.relayWindow, number, to: peer) { $0.appendNumber(UInt64(count)) }
+        }
+    }
+
+    /// Whether `inbox` has a settlement of a delivery.
+    private var hasUnreadSettlement: Bool {
+        inbox.withUnsafeBytes { bytes in
+            var rest = bytes
+            while let frame = try? FrameParser.next(rest, maxFrameSize: 0) {
+                if frame.type == .method, let id = MethodID(payload: frame.payload) {
+                    if id == BasicAck.id || id == BasicReject.id { return true }
+                }
+                rest = UnsafeRawBufferPointer(rebasing: rest[frame.byteCount...])
+            }
+            return false
+        }
+    }
+
+    // MARK: Out
+
+    var unsentBytes: Int { outbox.residentBytes }
+
+    func update(_ connection: Connection) {
+        if outbox.isEmpty {
+            connection.withOutbound { bytes in
+                outbox.append(bytes)
+                return true
+            }
+        }
+        noteSending()
+        // Reading may produce an answer at once; the next tick sends it.
+        if hasStopped, connection.wantsReading, !isWaiting { feed() }
+    }
+
+    private func noteSending() {
+        guard !isNoted else { return }
+        isNoted = true
+        relays.noteSending(number)
+    }
+
+    /// Sends as much as the other end has room for.
+    func send() {
+        isNoted = false
+        while window.sendable > 0, !outbox.isEmpty {
+            let bytes = outbox.dequeue(min(window.sendable, Limits.relayPieceBytes), in: relays.node, ready: {})
+            window.sent(bytes.count)
+            relays.member.write(.relayBytes, number, to: peer) {
+                $0.appendNumber(relays.node.topology.index)
+                $0 += bytes
+            }
+        }
+        if isFull != !outbox.isEmpty {
+            isFull.toggle()
+            connection.transportIsWritable(!isFull)
+        }
+        if connection.isFinished, outbox.isEmpty, connection.outbound.count == 0 {
+            relays.member.write(.relayClosed, number, to: peer) { _ in }
+            lost()
+        }
+    }
+
+    /// The client, its node or the link to it is gone: ends the connection as if its socket had closed.
+    func lost() {
+        relays.forget(self)
+        connection.transportClosed()
+    }
+}

@@ -1,0 +1,115 @@
+internal import WarrenAMQP
+
+/// A publish on a relay. It is like `basic.publish`, but names the queues, because the node of the client has already
+/// routed it. No client may send it.
+///
+///     0   class, method    4 octets
+///     4   kind             2 octets   `PublishKind`
+///     6   size of the key  2 octets
+///     8   the key as `MessageRecord` has it, then the ids of the queues, 8 octets each
+enum RelayPublish {
+    static let id = MethodID(classID: 60, methodID: 0xFF01)
+
+    static func encode(
+        key: UnsafeRawBufferPointer, queues: [UInt64], kind: PublishKind, into writer: inout WireWriter
+    ) {
+        writer.write(id.rawValue)
+        writer.write(kind.rawValue)
+        writer.write(UInt16(truncatingIfNeeded: key.count))
+        writer.write(key)
+        for queue in queues { writer.write(queue) }
+    }
+
+    /// Reads the payload of a method frame; nil if it is malformed.
+    static func decode(
+        _ payload: UnsafeRawBufferPointer
+    ) -> (key: UnsafeRawBufferPointer, queues: [UInt64], kind: PublishKind)? {
+        var reader = WireReader(payload)
+        guard (try? reader.readUInt32()) != nil, let kind = try? PublishKind(rawValue: reader.readUInt16()),
+            let keyBytes = try? reader.readUInt16(), let key = try? reader.readBytes(Int(keyBytes)),
+            PublishMethod(key: key) != nil
+        else { return nil }
+        guard reader.remaining > 0, reader.remaining.isMultiple(of: 8) else { return nil }
+        var queues: [UInt64] = []
+        while reader.remaining > 0 {
+            guard let queue = try? reader.readUInt64() else { return nil }
+            queues.append(queue)
+        }
+        return (key, queues, kind)
+    }
+}
+
+/// Ends a transaction on a relay that carries the transactions of the node that opened it: all publishes since the last
+/// mark belong to this transaction. No client may send it.
+///
+///     0   class, method    4 octets
+///     4   transaction      8 octets
+///     12  is repeated      1 octet
+struct RelayMark: MethodPayload {
+    static let id = MethodID(classID: 60, methodID: 0xFF02)
+
+    let transaction: UInt64
+    /// Whether a home may have had the transaction before, delivered its messages, and lost it in a crash.
+    let isRepeated: Bool
+
+    init(transaction: UInt64, isRepeated: Bool) { (self.transaction, self.isRepeated) = (transaction, isRepeated) }
+
+    init(decoding reader: inout WireReader) throws(WireError) {
+        transaction = try reader.readUInt64()
+        isRepeated = try reader.readUInt8() != 0
+    }
+
+    func encodeArguments(into writer: inout WireWriter) {
+        writer.write(transaction)
+        writer.write(UInt8(isRepeated ? 1 : 0))
+    }
+}
+
+/// Answers a request about a queue that another node leads by now, or that is about to be deleted. Only the end of a
+/// relay sends it.
+///
+///     0   class, method    4 octets
+///     4   consumer tag     short string   of the consumer that the request would have started; else empty
+struct RelayMoved: MethodPayload {
+    static let id = MethodID(classID: 60, methodID: 0xFF03)
+
+    let consumerTag: String
+
+    init(consumerTag: String) { self.consumerTag = consumerTag }
+
+    init(decoding reader: inout WireReader) throws(WireError) { consumerTag = try reader.readShortString() }
+
+    func encodeArguments(into writer: inout WireWriter) { writer.writeShortString(consumerTag) }
+}
+
+/// The client that a relay is opened for, as short strings.
+struct RelayClient {
+    var virtualHost: String
+    var user: String
+    var peer: String
+    var local: String
+
+    func encode(into bytes: inout [UInt8]) {
+        for text in [virtualHost, user, peer, local] {
+            let utf8 = text.utf8.prefix(255)
+            bytes.append(UInt8(utf8.count))
+            bytes += utf8
+        }
+    }
+
+    init(virtualHost: String, user: String, peer: String, local: String) {
+        self.virtualHost = virtualHost
+        self.user = user
+        self.peer = peer
+        self.local = local
+    }
+
+    /// Nil if the bytes are malformed.
+    init?(_ payload: UnsafeRawBufferPointer) {
+        var reader = WireReader(payload)
+        guard let virtualHost = try? reader.readShortString(), let user = try? reader.readShortString(),
+            let peer = try? reader.readShortString(), let local = try? reader.readShortString(), reader.remaining == 0
+        else { return nil }
+        self.init(virtualHost: virtualHost, user: user, peer: peer, local: local)
+    }
+}

@@ -1,0 +1,168 @@
+internal import DequeModule
+internal import WarrenAMQP
+internal import WarrenJournal
+
+/// The frames and messages that one end of a relay has to send, in order, until the other end has room. A message is
+/// turned into frames only when it is sent.
+struct RelayOutbox: ~Copyable {
+    private struct Content {
+        let record: RecordPosition
+        let channel: UInt16
+        let queues: [UInt64]
+        let kind: PublishKind
+        var sent = 0
+        var hasBegun = false
+
+        /// Memory of the queues' ids.
+        var idBytes: Int { queues.count * MemoryLayout<UInt64>.stride }
+    }
+
+    private enum Item {
+        case frames([UInt8])
+        case content(Content)
+    }
+
+    private var items = Deque<Item>()
+    /// Frames that are being sent: the first `stagedUsed` bytes are gone.
+    private var staged: [UInt8] = []
+    private var stagedUsed = 0
+    private var contentBytes = 0
+    private var idBytes = 0
+    private var frameBytes = 0
+    /// A chunk of a body is being read back.
+    private var isFetching = false
+
+    private static let overhead = 256
+
+    /// About how many bytes wait.
+    var byteCount: Int { contentBytes + idBytes + frameBytes + staged.count - stagedUsed }
+    /// Memory of the frames and of the ids of queues, without the messages that still wait.
+    var residentBytes: Int { idBytes + frameBytes + staged.count }
+    var isEmpty: Bool { items.isEmpty && stagedUsed == staged.count }
+
+    mutating func append(_ frames: some Collection<UInt8>) {
+        frameBytes += frames.count
+        guard case .frames(var last)? = items.last else { return items.append(.frames(Array(frames))) }
+        // Takes the buffer out of the array first: appending would copy it if the array held it too.
+        items[items.count - 1] = .frames([])
+        last += frames
+        items[items.count - 1] = .frames(last)
+    }
+
+    mutating func append(_ method: some MethodPayload, on channel: UInt16) {
+        var writer = WireWriter(capacity: 64)
+        writer.writeMethodFrame(method, channel: channel)
+        append(writer.bytes)
+    }
+
+    /// Appends a message, and takes over one reference to the record.
+    mutating func append(
+        _ record: RecordPosition, bodyBytes: Int, for queues: [UInt64], on channel: UInt16,
+        kind: PublishKind = .ordinary
+    ) {
+        let content = Content(record: record, channel: channel, queues: queues, kind: kind)
+        contentBytes += bodyBytes + Self.overhead
+        idBytes += content.idBytes
+        items.append(.content(content))
+    }
+
+    /// Removes and returns up to `limit` bytes. If a part of a body must be read back first, `ready` is called when it
+    /// is there.
+    mutating func dequeue(_ limit: Int, in node: Node, ready: @escaping () -> Void) -> [UInt8] {
+        while staged.count - stagedUsed < limit, !isFetching, stage(in: node, ready: ready) {}
+        let count = min(limit, staged.count - stagedUsed)
+        let taken = Array(staged[stagedUsed..<stagedUsed + count])
+        stagedUsed += count
+        if stagedUsed == staged.count {
+            staged.removeAll(keepingCapacity: staged.count < Limits.idleOutboundBytes)
+            stagedUsed = 0
+        }
+        return taken
+    }
+
+    /// Turns the next item, or a part of it, into bytes; false when there is none.
+    private mutating func stage(in node: Node, ready: @escaping () -> Void) -> Bool {
+        guard let item = items.first else { return false }
+        switch item {
+        case .frames(let bytes):
+            frameBytes -= bytes.count
+            if staged.isEmpty { staged = bytes } else { staged += bytes }
+            items.removeFirst()
+        case .content(var content):
+            let isDone = stage(&content, in: node, ready: ready)
+            if isDone {
+                let shape = node.store.shape(of: content.record)
+                contentBytes -= shape.bodyBytes + Self.overhead
+                idBytes -= content.idBytes
+                node.store.release(content.record)
+                items.removeFirst()
+            } else {
+                items[0] = .content(content)
+                return !isFetching
+            }
+        }
+        return true
+    }
+
+    /// Stages the next frames of a content; returns whether they were the last.
+    private mutating func stage(_ content: inout Content, in node: Node, ready: @escaping () -> Void) -> Bool {
+        let bytes = UnsafeRawPointer(node.store.memory.bytes(of: content.record))
+        let shape = MessageRecord.shape(of: bytes)
+        if !content.hasBegun {
+            content.hasBegun = true
+            var writer = WireWriter()
+            let key = UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: shape.keyBytes)
+            writer.writeFrame(.method, channel: content.channel) {
+                RelayPublish.encode(
+                    key: key, queues: content.queues, kind: content.kind, into: &$0)
+            }
+            writer.writeFrame(.header, channel: content.channel) {
+                $0.write(UnsafeRawBufferPointer(start: bytes + shape.headerOffset, count: shape.headerBytes))
+            }
+            staged += writer.bytes
+        }
+        guard content.sent < shape.bodyBytes else { return true }
+        var count = min(Int(Limits.frameMax) - FrameHeader.overhead, shape.bodyBytes - content.sent)
+        let source: UnsafeRawPointer
+        if shape.isChunked {
+            let offset = content.sent % Limits.chunkBytes
+            let index = content.sent / Limits.chunkBytes
+            guard let chunk = node.store.bodies.chunkMemory(index, of: content.record, shape, ready: { _ in ready() })
+            else {
+                isFetching = true
+                return false
+            }
+            count = min(count, Limits.chunkBytes - offset)
+            source = UnsafeRawPointer(node.store.memory.bytes(of: chunk)) + offset
+        } else {
+            source = bytes + shape.bodyOffset + content.sent
+        }
+        var writer = WireWriter(capacity: count + FrameHeader.overhead)
+        writer.writeFrame(.body, channel: content.channel) {
+            $0.write(UnsafeRawBufferPointer(start: source, count: count))
+        }
+        staged += writer.bytes
+        content.sent += count
+        return content.sent == shape.bodyBytes
+    }
+
+    /// The missing part of a body has been read back.
+    mutating func fetched() { isFetching = false }
+
+    /// Drops everything; returns how many messages were not sent completely.
+    mutating func discard(in node: Node) -> Int {
+        var contents = 0
+        while let item = items.popFirst() {
+            if case .content(let content) = item {
+                node.store.release(content.record)
+                contents += 1
+            }
+        }
+        staged = []
+        stagedUsed = 0
+        contentBytes = 0
+        idBytes = 0
+        frameBytes = 0
+        return contents
+    }
+}

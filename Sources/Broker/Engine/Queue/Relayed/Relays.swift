@@ -1,0 +1,190 @@
+internal import WarrenAMQP
+
+/// The relays of a node: its own, through which its clients use queues on other nodes, and the ends of other nodes'
+/// relays, through which their clients use queues here.
+///
+/// The upper 16 bits of a relay's number name the node that opened it. No number is used twice while that node runs, so
+/// late frames of a closed relay are recognised and ignored.
+final class Relays {
+    /// Unowned: the node outlives everything it owns.
+    unowned(unsafe) let node: Node
+    unowned(unsafe) let member: ClusterMember
+    private(set) var own: [UInt64: Relay] = [:]
+    private(set) var ends: [UInt64: RelayEnd] = [:]
+    private var lastNumber: UInt64
+    /// Stands for the exchanges of messages from other nodes, which have routed and counted them already.
+    let exchange = Exchange(name: "", settings: ExchangeDefinition(kind: .direct))
+    /// The relays with something to send at the end of the tick.
+    private var sending: [UInt64] = []
+    /// The relays that wait for newer metadata.
+    private var waiting: [UInt64] = []
+    private var seenIndex: UInt64 = 0
+    /// The relays for requests of the control plane, by home and virtual host.
+    private var forControl = NameTable<UInt64>()
+    /// Mirrored queues whose consumers and requests here must go to the leader again, with the metadata index that this
+    /// node must have applied before, and when to try.
+    private var unattended: [UInt64: UInt64] = [:]
+    private(set) var attachAt: UInt64?
+
+    private static let nodeShift: UInt64 = 48
+
+    init(node: Node, member: ClusterMember) {
+        self.node = node
+        self.member = member
+        lastNumber = UInt64(member.configuration.node) << Self.nodeShift
+    }
+
+    // MARK: Opening
+
+    /// The relay of a connection to a home; nil while the home is down.
+    func relay(of connection: Connection, to home: UInt32) -> Relay? {
+        if let known = connection.relays[home] { return known }
+        guard connection.phase == .open else { return nil }
+        let client = RelayClient(
+            virtualHost: connection.virtualHost.name, user: connection.user, peer: connection.peer,
+            local: connection.local)
+        let relay = open(to: home, owner: connection.id, for: client)
+        connection.relays[home] = relay
+        return relay
+    }
+
+    /// The relay for requests of the control plane.
+    func relay(ofControlIn host: String, to home: UInt32) -> Relay? {
+        let name = "\(home) \(host)"
+        if let known = forControl[name].flatMap({ own[$0] }) { return known }
+        let client = RelayClient(
+            virtualHost: host, user: "", peer: "control of \(node.configuration.name)", local: "")
+        let relay = open(to: home, owner: nil, for: client)
+        forControl[name] = relay?.number
+        return relay
+    }
+
+    /// A relay for transactions of this node; nil while the home is down.
+    func open(for outbox: TransactionOutbox, to home: UInt32) -> Relay? {
+        let client = RelayClient(
+            virtualHost: "", user: "", peer: "transactions of \(node.configuration.name)", local: "")
+        let relay = open(to: home, owner: nil, for: client)
+        relay?.transactions = outbox
+        return relay
+    }
+
+    /// Whether the node itself must wait before it publishes more, because too much is on its way.
+    var isControlBackedUp: Bool {
+        // order-free: whether there is any
+        forControl.values.contains { own[$0]?.isBackedUp ?? false }
+    }
+
+    private func open(to home: UInt32, owner: ConnectionID?, for client: RelayClient) -> Relay? {
+        guard member.isUp(home) else { return nil }
+        lastNumber += 1
+        let relay = Relay(number: lastNumber, home: home, owner: owner, in: self)
+        own[relay.number] = relay
+        member.write(.relayOpen, lastNumber, to: home) { client.encode(into: &$0) }
+        return relay
+    }
+
+    // MARK: Frames
+
+    func receive(_ frame: ClusterFrame, from peer: UInt32) throws(ClusterFrame.Failure) {
+        let number = frame.group
+        let opener = UInt32(truncatingIfNeeded: number >> Self.nodeShift)
+        if opener == member.configuration.node {
+            guard frame.kind != .relayOpen else { throw .malformed }
+            // Frames for a closed relay are ignored.
+            guard let relay = own[number] else { return }
+            guard relay.home == peer else { throw .malformed }
+            return try relay.receive(frame)
+        }
+        guard opener == peer else { throw .malformed }
+        guard frame.kind == .relayOpen else {
+            if let end = ends[number] { return try end.receive(frame) }
+            if frame.kind == .relayBytes { member.write(.relayClosed, number, to: peer) { _ in } }
+            return
+        }
+        guard ends[number] == nil, let client = RelayClient(frame.payload) else { throw .malformed }
+        guard ends.count < Limits.maxRelays, node.isServing, node.store.failure == nil, !node.isShuttingDown,
+            member.isUp(peer),
+            // A relay for a node's transactions names queues of all virtual hosts.
+            let host = client.virtualHost.isEmpty
+                ? node.topology.defaultVirtualHost : node.topology.virtualHosts[client.virtualHost]
+        else { return member.write(.relayClosed, number, to: peer) { _ in } }
+        ends[number] = RelayEnd(
+            number: number, peer: peer, connection: node.acceptRelay(for: client, in: host), in: self)
+    }
+
+    // MARK: Ticks
+
+    func noteSending(_ number: UInt64) { sending.append(number) }
+
+    /// Sends the bytes of the relays, after everything else in the tick.
+    func send() {
+        while !sending.isEmpty {
+            let numbers = sending
+            sending.removeAll(keepingCapacity: true)
+            for number in numbers {
+                own[number]?.send()
+                ends[number]?.send()
+            }
+        }
+    }
+
+    func waitForMetadata(_ number: UInt64) { waiting.append(number) }
+
+    /// The metadata may have grown.
+    func metadataAdvanced() {
+        guard seenIndex != node.topology.index else { return }
+        seenIndex = node.topology.index
+        let numbers = waiting
+        waiting.removeAll(keepingCapacity: true)
+        for number in numbers {
+            ends[number]?.feed()
+            own[number]?.feed()
+        }
+    }
+
+    // MARK: Consumers
+
+    /// The leader of a mirrored queue has lost consumers or requests of this node's clients, or has refused them: a node
+    /// that is up again serves no client before its metadata has caught up. They go to the leader again after a pause. If
+    /// the leader has changed, `index` says which metadata names the next one.
+    func attachLater(to queue: Queue, after index: UInt64 = 0) {
+        unattended[queue.id] = max(index, unattended[queue.id] ?? 0)
+        attachAt = attachAt ?? node.now.nanoseconds + Limits.mirrorReviewNanoseconds
+    }
+
+    /// Sends those consumers and requests to the leader if it is time. Consumers whose leader is down stay: `Mirrors`
+    /// attaches them when it is up again, or when there is another one.
+    func attachConsumers() {
+        guard let due = attachAt, due <= node.now.nanoseconds else { return }
+        attachAt = nil
+        let waiting = unattended.sorted { $0.key < $1.key }
+        unattended = [:]
+        for (id, index) in waiting {
+            guard let queue = node.queue(id: id), let relayed = queue.relayed else { continue }
+            guard index <= node.topology.index else {
+                attachLater(to: queue, after: index)
+                continue
+            }
+            for consumer in queue.subscribed where !consumer.channel.connection.isRelay {
+                relayed.attach(consumer)
+            }
+            queue.retryPostponed()
+        }
+    }
+
+    // MARK: Ends
+
+    /// A node is down: closes all relays to it and from it.
+    func peerDown(_ peer: UInt32) {
+        for relay in own.values.sorted(by: { $0.number < $1.number }) where relay.home == peer {
+            relay.lost()
+            // The link may deliver the opening of a relay late, when both nodes are up again. Closing the relay makes
+            // sure that its end does not wait for a client that is gone.
+            member.write(.relayClosed, relay.number, to: peer) { _ in }
+        }
+        for end in ends.values.sorted(by: { $0.number < $1.number }) where end.peer == peer { end.lost() }
+    }
+
+    func forget(_ relay: Relay) { own[relay.number] = nil }
+    func forget(_ end: RelayEnd) { ends[end.number] = nil }
+}

@@ -1,0 +1,101 @@
+internal import WarrenManagementModel
+
+/// How many connections and channels each vhost and user has, on all nodes.
+///
+/// A node tells the others of each change of a count that has a limit. Clients that connect to several nodes in the
+/// same moment can exceed a limit, as in RabbitMQ.
+struct ClientCounts {
+    enum Kind: UInt8 {
+        case vhostConnections, userConnections, userChannels
+    }
+
+    /// What is counted, and for which vhost or user.
+    struct Key: Hashable {
+        let kind: Kind
+        let owner: [UInt8]
+
+        init(_ kind: Kind, _ owner: String) {
+            self.kind = kind
+            self.owner = Array(owner.utf8)
+        }
+
+        var name: String { String(decoding: owner, as: UTF8.self) }
+    }
+
+    private var own: [Key: Int] = [:]
+    private var ofPeers: [UInt32: [Key: Int]] = [:]
+    /// Counts that may have to be told to the other nodes.
+    private var changed: Set<Key> = []
+    /// Whether there are other nodes.
+    let isShared: Bool
+
+    init(isShared: Bool) { self.isShared = isShared }
+
+    func total(_ key: Key) -> Int {
+        ofPeers.values.reduce(own[key] ?? 0) { $0 + ($1[key] ?? 0) }  // order-free: a sum
+    }
+
+    mutating func add(_ number: Int, for key: Key) {
+        let count = own[key, default: 0] + number
+        own[key] = count == 0 ? nil : count
+        if isShared { changed.insert(key) }
+    }
+
+    /// A setting has changed. If it is a limit, the other nodes need the count from now on.
+    mutating func limitChanged(_ id: Setting.ID) {
+        guard isShared else { return }
+        if id.kind == .vhostLimit { changed.insert(Key(.vhostConnections, id.vhost)) }
+        if id.kind == .userLimit { changed.formUnion([Key(.userConnections, id.name), Key(.userChannels, id.name)]) }
+    }
+
+    mutating func peerUp() { changed.formUnion(own.keys) }  // order-free: a set
+    mutating func peerDown(_ peer: UInt32) { ofPeers[peer] = nil }
+
+    /// Takes a `ClusterFrame.Kind.clientCount`.
+    mutating func receive(_ frame: ClusterFrame, from peer: UInt32) throws(ClusterFrame.Failure) {
+        guard let kind = frame.payload.first.flatMap(Kind.init), let count = UInt32(exactly: frame.group) else {
+            throw .malformed
+        }
+        let key = Key(kind, String(decoding: frame.payload.dropFirst(1), as: UTF8.self))
+        ofPeers[peer, default: [:]][key] = count == 0 ? nil : Int(count)
+    }
+
+    /// The counts that have changed since the last call.
+    mutating func removeChanged() -> [(key: Key, count: Int)] {
+        guard !changed.isEmpty else { return [] }
+        defer { changed = [] }
+        return changed.sorted { ($0.kind.rawValue, $0.name.exact) < ($1.kind.rawValue, $1.name.exact) }.map {
+            ($0, own[$0] ?? 0)
+        }
+    }
+}
+
+extension Node {
+    func count(_ number: Int, for key: ClientCounts.Key) {
+        if number != 0 { clientCounts.add(number, for: key) }
+    }
+
+    /// The limit of a count if the count has reached it; otherwise nil.
+    func reachedLimit(_ key: ClientCounts.Key) -> Int? {
+        limit(of: key).flatMap { clientCounts.total(key) >= $0 ? $0 : nil }
+    }
+
+    fileprivate func limit(of key: ClientCounts.Key) -> Int? {
+        switch key.kind {
+        case .vhostConnections: topology.virtualHosts[key.name]?.settings.limit(LimitInfo.connections)
+        case .userConnections: topology.settings.limit(LimitInfo.connections, ofUser: key.name)
+        case .userChannels: topology.settings.limit(LimitInfo.channels, ofUser: key.name)
+        }
+    }
+}
+
+extension ClusterMember {
+    /// Tells the other nodes of the changed counts that have a limit.
+    func tellClientCounts(of node: Node) {
+        for (key, count) in node.clientCounts.removeChanged() where node.limit(of: key) != nil {
+            for home in upHomes {
+                send([key.kind.rawValue] + key.owner, .clientCount, group: UInt64(count), to: home.node)
+            }
+        }
+    }
+}

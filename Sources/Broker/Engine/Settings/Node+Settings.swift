@@ -1,0 +1,129 @@
+internal import WarrenAMQP
+internal import WarrenAuth
+internal import WarrenManagementModel
+
+/// Applies changes of settings, and lists the changes that make the present ones.
+extension Node {
+    /// The name of the cluster, also of a single node.
+    var clusterName: String {
+        if case .globalParameter(let parameter)? = topology.settings[.globalParameter, GlobalParameter.clusterName],
+            let name = parameter.value.stringValue
+        {
+            return name
+        }
+        return cluster == nil ? configuration.name : "warren"
+    }
+
+    func set(_ setting: Setting) throws(ProtocolException) -> Answer {
+        let id = setting.id
+        if id.kind == .vhost { topology.addVirtualHost(named: id.vhost, permittingGuest: false) }
+        // A permission may have been stored just after its user was deleted. A new user of that name must not get it.
+        if id.kind == .user, !topology.settings.has(.user, id.name) { topology.clearBelongings(of: id.name) }
+        try change(id) { $0.set(setting) }
+        return .done
+    }
+
+    func clear(_ id: Setting.ID) throws(ProtocolException) -> Answer {
+        try change(id) { $0.clear(id) }
+        guard id.kind == .user else { return .done }
+        topology.clearBelongings(of: id.name)
+        guard user(named: id.name) == nil else { return .done }
+        // order-free: sorted below
+        let own = connections.values.filter { !$0.isRelay && $0.user.utf8.elementsEqual(id.name.utf8) }
+        for connection in own.sorted(by: { $0.id < $1.id }) where connection.phase != .closing {
+            connection.fail(ProtocolException(.connectionForced, "user '\(id.name)' is deleted"))
+            noteDirty(connection)
+        }
+        return .done
+    }
+
+    /// Changes the table that holds a setting, and updates what depends on it.
+    private func change(_ id: Setting.ID, _ change: (inout SettingTable) -> Void) throws(ProtocolException) {
+        let host = id.kind.isOfVhost ? try virtualHost(id.vhost) : nil
+        topology.changeSettings(of: host, change)
+        if id.kind == .operatorPolicy, let host { operatorPolicyChanged(id.name, in: host) }
+        clientCounts.limitChanged(id)
+    }
+
+    private func operatorPolicyChanged(_ name: String, in host: VirtualHost) {
+        var policy: Policy?
+        // The policy was checked when it was set.
+        if case .operatorPolicy(let info)? = host.settings[.operatorPolicy, name] { policy = try? Policy(info) }
+        if host.policies.setOperator(policy, named: name) { policyRollout.restart(in: self) }
+    }
+
+    // MARK: Journal and snapshots
+
+    /// The changes that make the settings of a vhost, or of the whole broker. They also say if guest or its permission
+    /// is gone, because a replay begins with both.
+    func settingChanges(of host: VirtualHost?) -> [IndexedChange] {
+        let table = host?.settings ?? topology.settings
+        let guest = Setting.ID(host == nil ? .user : .permission, vhost: host?.name ?? "", name: Users.guest)
+        let gone: [TopologyChange] = table.has(guest.kind, guest.name) ? [] : [.clearSetting(guest)]
+        return (gone + table.all.map(TopologyChange.setSetting)).map { (topology.index, $0) }
+    }
+
+    /// Clears the settings that a snapshot does not have. Guest and its permissions stay, unless the snapshot clears
+    /// them: snapshots from before there were permissions do not name them.
+    func clearSettings(missingIn snapshot: MetadataSnapshot) {
+        var kept = NameTable<SettingTable>()
+        for case (_, .setSetting(let setting)) in snapshot.changes {
+            kept[setting.id.vhost, default: SettingTable()].set(setting)
+        }
+        for id in (topology.settings.all + topology.sortedVirtualHosts.flatMap(\.settings.all)).map(\.id)
+        where kept[id.vhost]?[id.kind, id.name, detail: id.detail ?? ""] == nil {
+            if id.name == Users.guest, id.kind == .user || id.kind == .permission { continue }
+            _ = apply(.clearSetting(id), index: snapshot.index)
+        }
+    }
+
+    // MARK: Queues
+
+    /// A queue's definition with the default type of its vhost, which holds for durable queues that outlive their
+    /// clients (RabbitMQ, "Virtual Hosts": default queue type). A classic queue from before can be declared as before.
+    func withDefaultType(
+        _ definition: QueueDefinition, of name: String, in host: VirtualHost
+    ) -> QueueDefinition {
+        guard host.metadata.defaultQueueType == QuorumSettings.type, definition.takesDefaultType,
+            host.queuesByName[name]?.settings.isQuorum != false
+        else { return definition }
+        var definition = definition
+        definition.makeQuorum()
+        return definition
+    }
+
+    /// Throws if a queue is new and its vhost has no room for it.
+    func checkQueueLimit(for name: String, in host: VirtualHost) throws(ProtocolException) {
+        guard let limit = host.settings.limit(LimitInfo.queues), host.queuesByName.count >= limit,
+            host.queuesByName[name] == nil
+        else { return }
+        throw .queueLimit(limit, name, host.name)
+    }
+}
+
+extension ProtocolException {
+    static func queueLimit(_ limit: Int, _ name: String, _ virtualHost: String) -> ProtocolException {
+        ProtocolException(
+            .preconditionFailed,
+            "cannot declare queue '\(name)': queue limit in vhost '\(virtualHost)' (\(limit)) is reached")
+    }
+}
+
+extension QueueDefinition {
+    /// Whether the default type of a vhost holds for such a queue.
+    var takesDefaultType: Bool {
+        arguments[QueueArguments.type] == nil && isDurable && !isAutoDelete && exclusiveOwner == nil
+    }
+
+    mutating func makeQuorum() {
+        let type = FieldTable.Pair(name: QueueArguments.type, value: .string(QuorumSettings.type))
+        arguments = FieldTable(arguments.pairs + [type])
+    }
+}
+
+extension VirtualHost {
+    /// What describes the vhost.
+    var metadata: VhostMetadata {
+        if case .vhost(let metadata)? = settings[.vhost] { metadata } else { VhostMetadata(name: name) }
+    }
+}

@@ -1,0 +1,149 @@
+internal import WarrenAMQP
+internal import WarrenManagementModel
+internal import WarrenPattern
+
+/// What one user may do in one vhost, until settings change (RabbitMQ, "Access Control": authorisation). AMQP and the
+/// management API both ask here.
+final class Rights {
+    /// The names that one regular expression of a permission allows.
+    struct Rule {
+        /// Nil for all names, or for none.
+        private let pattern: Pattern?
+        let allowsAll: Bool
+
+        /// An empty expression stands for `^$`. Expressions are checked when they are set; an invalid one allows nothing.
+        init(_ text: String?) {
+            allowsAll = text == ".*"
+            pattern = allowsAll ? nil : text.flatMap { try? Pattern($0.isEmpty ? "^$" : $0) }
+        }
+
+        /// An argument or a URL can hold a text that is too long for a name. No expression allows such a text.
+        func allows(_ name: String, budget: inout Pattern.Budget) throws(Pattern.LimitReached) -> Bool {
+            guard let pattern else { return allowsAll }
+            guard name.utf8.count <= 255 else { return false }
+            return try pattern.matches(name, budget: &budget)
+        }
+    }
+
+    /// The `Topology.settingsVersion` that the rights hold for.
+    let version: UInt64
+    /// Whether no publish needs a check.
+    let publishesAnywhere: Bool
+    /// Whether the `user_id` of a message may name another user (RabbitMQ, "Validated User-ID").
+    let impersonates: Bool
+    private let user: String
+    private let host: VirtualHost
+    private let configure: Rule
+    private let write: Rule
+    private let read: Rule
+    /// The last exchange that `write` has allowed: a publisher with ever new routing keys needs no match for each.
+    private var writable: Destination?
+    /// The steps of matching that are left for the request or the publish that is being checked.
+    private var budget = Pattern.Budget()
+    /// The topic permissions that were needed so far, by exchange.
+    private var topics = NameTable<(write: Rule, read: Rule)>()
+
+    init(of user: String, in host: VirtualHost, node: Node) {
+        let permission = node.permission(of: user, in: host)
+        self.user = user
+        self.host = host
+        version = node.topology.settingsVersion
+        (configure, write, read) = (Rule(permission?.configure), Rule(permission?.write), Rule(permission?.read))
+        publishesAnywhere = write.allowsAll && !host.settings.has(.topicPermission, user)
+        impersonates = node.user(named: user)?.tags.contains("impersonator") ?? false
+    }
+
+    /// Throws unless the user may make a request. A passive declaration needs no right, as in RabbitMQ 3.10.
+    func check(_ request: Request) throws(ProtocolException) {
+        budget = Pattern.Budget()
+        switch request {
+        case .declareExchange(_, _, _, passive: true), .declareQueue(_, _, passive: true), .cancel, .reap: break
+        // This only asks whether a client is still there.
+        case .declareQueue(let name, _, _) where name.hasPrefix(DirectReplyTo.name): break
+        case .declareExchange(let name, _, let flags, _):
+            try check(
+                declaring: .exchange(name), flags.arguments, known: host.exchanges[name]?.settings.arguments,
+                target: ExchangeArguments.alternate)
+        case .declareQueue(let name, let settings, _):
+            try check(
+                declaring: .queue(name), settings.arguments, known: host.queuesByName[name]?.settings.arguments,
+                target: DeadLetterTarget.exchangeArgument)
+        case .deleteExchange(let name, _): try check(configure, .exchange(name))
+        case .deleteQueue(let name, _, _): try check(configure, .queue(name))
+        case .purgeQueue(let name), .consume(let name, _, _), .get(let name, _): try check(read, .queue(name))
+        case .bind(let exchange, let binding), .unbind(let exchange, let binding):
+            try check(write, binding.destination)
+            try check(read, .exchange(exchange))
+            try check(key: String(decoding: binding.routingKey, as: UTF8.self), on: exchange, isPublish: false)
+        }
+    }
+
+    /// Throws unless the user may publish with a routing key to an exchange, which need not exist.
+    func checkPublish(to exchange: String, key: String) throws(ProtocolException) {
+        budget = Pattern.Budget()
+        if writable != .exchange(exchange) { try check(write, .exchange(exchange)) }
+        writable = .exchange(exchange)
+        try check(key: key, on: exchange, isPublish: true)
+    }
+
+    /// Throws unless the user may also use the keys of `CC` and `BCC`. A message can have thousands, so they share the
+    /// limit of one match.
+    func checkPublish(to exchange: String, copies: [String]) throws(ProtocolException) {
+        budget = Pattern.Budget(steps: Pattern.maxSteps)
+        for key in copies { try check(key: key, on: exchange, isPublish: true) }
+    }
+
+    /// The argument `target` names an exchange that messages go on to. That needs the rights of a reader and a
+    /// publisher, unless the queue or exchange is there with that target already.
+    private func check(
+        declaring object: Destination, _ arguments: FieldTable, known: FieldTable?, target: String
+    ) throws(ProtocolException) {
+        try check(configure, object)
+        guard case .bytes(let exchange)? = arguments[target], known?[target] != arguments[target] else { return }
+        try check(read, object)
+        try check(write, .exchange(String(decoding: exchange, as: UTF8.self)))
+    }
+
+    private func check(_ rule: Rule, _ object: Destination) throws(ProtocolException) {
+        switch object {
+        case .queue(let name): try check(rule, name, "queue '\(name)'")
+        case .exchange(let name):
+            let name = name.isEmpty ? "amq.default" : name
+            try check(rule, name, "exchange '\(name)'")
+        }
+    }
+
+    private func check(key: String, on exchange: String, isPublish: Bool) throws(ProtocolException) {
+        // An exchange that is not there may be declared before the request is carried out.
+        guard case .topicPermission(let permission)? = host.settings[.topicPermission, user, detail: exchange],
+            host.exchanges[exchange].map({ $0.settings.kind == .topic }) ?? true
+        else { return }
+        let rules = topics[exchange] ?? (Rule(permission.expanded(\.write)), Rule(permission.expanded(\.read)))
+        topics[exchange] = rules
+        try check(isPublish ? rules.write : rules.read, key, "topic '\(key)' in exchange '\(exchange)'")
+    }
+
+    /// An expression that reaches the limit of matching allows nothing, and the refusal names that expression.
+    private func check(_ rule: Rule, _ name: String, _ object: @autoclosure () -> String) throws(ProtocolException) {
+        var cause = ""
+        do throws(Pattern.LimitReached) {
+            if try rule.allows(name, budget: &budget) { return }
+        } catch {
+            cause = ": \(error)"
+        }
+        throw ProtocolException(
+            .accessRefused, "access to \(object()) in vhost '\(host.name)' refused for user '\(user)'\(cause)")
+    }
+}
+
+extension TopicPermissionInfo {
+    /// An expression with the names of the user and of the vhost in place of their variables. A name matches only
+    /// itself, also if it has a dot or another character that means something in an expression.
+    func expanded(_ expression: KeyPath<TopicPermissionInfo, String>) -> String {
+        func literal(_ name: String) -> String {
+            name.unicodeScalars.map { "\\^$.|?*+()[]{}-".unicodeScalars.contains($0) ? "\\\($0)" : "\($0)" }.joined()
+        }
+        return self[keyPath: expression].replacing("{username}", with: literal(user))
+            .replacing("{vhost}", with: literal(vhost))
+    }
+}

@@ -1,0 +1,94 @@
+internal import WarrenAMQP
+internal import WarrenAuth
+internal import WarrenManagementModel
+internal import WarrenPattern
+
+/// Checks settings before they are stored, with RabbitMQ's words where it has some.
+extension Setting {
+    /// The settings that an operator policy may have (RabbitMQ 3.10, `rabbit_policies`).
+    private static let operatorKeys = [
+        "expires", "message-ttl", "max-length", "max-length-bytes", "max-in-memory-length", "max-in-memory-bytes",
+        "delivery-limit",
+    ]
+
+    /// The setting as it is stored: a user with a hash in place of the password. Throws `EndpointError.refused` if it
+    /// is invalid, or cannot be read back after a restart.
+    func checked() throws(EndpointError) -> Setting {
+        let resource = id.description
+        let isNamed = ![.vhost, .tracing, .vhostLimit].contains(id.kind)
+        guard id.isStorable, !(isNamed && id.name.isEmpty), !(id.kind.isOfVhost && id.vhost.isEmpty) else {
+            throw .refused(resource, reason: "a name has 1 to 255 bytes")
+        }
+        var stored = self
+        switch self {
+        case .user(let user): stored = .user(try Self.hashed(user, resource))
+        case .userLimit(let limit):
+            guard ![LimitInfo.connections, LimitInfo.channels].contains(limit.name) else { break }
+            throw .refused(resource, reason: Self.unrecognised(limit, in: "user-limits"))
+        case .vhostLimit(let limit):
+            guard ![LimitInfo.connections, LimitInfo.queues].contains(limit.name) else { break }
+            throw .invalid(resource, Self.unrecognised(limit, in: "limits"))
+        case .globalParameter(let parameter):
+            guard parameter.name == GlobalParameter.clusterName else { break }
+            // It is a part of `connection.start`, which must fit into the smallest frame.
+            guard let name = parameter.value.stringValue, name.utf8.count <= 255 else {
+                throw .refused(resource, reason: "the name of the cluster is text of up to 255 bytes")
+            }
+        case .vhost(let vhost):
+            guard let type = vhost.defaultQueueType, !["classic", QuorumSettings.type].contains(type) else { break }
+            throw .refused(resource, reason: "the default queue type is 'classic' or 'quorum', not '\(type)'")
+        case .tracing: break
+        case .permission(let may): try Self.check([may.configure, may.write, may.read], resource)
+        case .topicPermission(let may): try Self.check([may.expanded(\.write), may.expanded(\.read)], resource)
+        case .operatorPolicy(var policy):
+            let unknown = policy.definition.sorted { $0.key < $1.key }.filter { !Self.operatorKeys.contains($0.key) }
+            if !unknown.isEmpty {
+                let pairs = unknown.map { "{\(JSONValue.string($0.key).erlangTerm),\($0.value.erlangTerm)}" }
+                throw .invalid(resource, "[\(pairs.joined(separator: ","))] are not recognised policy settings")
+            }
+            _ = try Policy(checking: policy)
+            policy.isOperator = true
+            stored = .operatorPolicy(policy)
+        }
+        if let flaw = FieldTable(SettingRecord.fields(of: stored)).flaw {
+            throw .refused(resource, reason: "its values cannot be kept: \(flaw)")
+        }
+        return stored
+    }
+
+    private static func hashed(_ user: UserInfo, _ resource: String) throws(EndpointError) -> UserInfo {
+        let named = user.hashingAlgorithm ?? PasswordHash.Algorithm.sha256.rawValue
+        guard let algorithm = PasswordHash.Algorithm(rawValue: named) else {
+            let known = PasswordHash.Algorithm.allCases.map(\.rawValue).joined(separator: ", ")
+            throw .refused(resource, reason: "hashing_algorithm '\(named)' is unknown: use one of \(known)")
+        }
+        guard user.password == nil || user.passwordHash.isEmpty else {
+            throw .refused(resource, reason: "both_password_and_password_hash_are_provided")
+        }
+        // An empty password means none: it must not let the user in.
+        let fresh = user.password.flatMap { $0.isEmpty ? nil : PasswordHash(password: $0, algorithm: algorithm) }
+        guard let hash = fresh ?? PasswordHash(base64: user.passwordHash, algorithm: named) else {
+            throw .refused(resource, reason: "password_hash is not base64")
+        }
+        return UserInfo(name: user.name, passwordHash: hash.base64, hashingAlgorithm: named, tags: user.tags)
+    }
+
+    private static func check(_ expressions: [String], _ resource: String) throws(EndpointError) {
+        for text in expressions {
+            do throws(Pattern.Invalid) {
+                _ = try Pattern(text)
+            } catch {
+                throw .refused(resource, reason: "invalid_regexp '\(text)': \(error)")
+            }
+        }
+    }
+
+    private static func unrecognised(_ limit: LimitInfo, in place: String) -> String {
+        "Unrecognised terms [{\(JSONValue.string(limit.name).erlangTerm),\(limit.value)}] in \(place)"
+    }
+}
+
+extension Setting.ID {
+    /// Whether its names fit into a record.
+    var isStorable: Bool { [vhost, name, detail ?? ""].allSatisfy { $0.utf8.count <= 255 } }
+}

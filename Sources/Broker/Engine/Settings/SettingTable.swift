@@ -1,0 +1,46 @@
+internal import WarrenManagementModel
+
+/// The settings of one vhost, or those of the whole broker. Names are compared by their bytes.
+struct SettingTable: Sendable {
+    /// By kind, name and detail; a setting without a detail is under the empty one.
+    private var kinds: [Setting.Kind: NameTable<NameTable<Setting>>] = [:]
+
+    subscript(kind: Setting.Kind, name: String = "", detail detail: String = "") -> Setting? {
+        kinds[kind]?[name]?[detail]
+    }
+
+    /// Whether it has a setting of this kind and name, with any detail.
+    func has(_ kind: Setting.Kind, _ name: String) -> Bool { kinds[kind]?[name] != nil }
+
+    /// The settings of a kind, with one name or with any, by name and detail.
+    func list(_ kind: Setting.Kind, name: String? = nil) -> [Setting] {
+        guard let table = kinds[kind] else { return [] }
+        return (name.map { [$0] } ?? table.sortedNames).flatMap { name in
+            table[name]?.sortedValues ?? []
+        }
+    }
+
+    /// All settings; users come before their limits.
+    var all: [Setting] { Setting.Kind.allCases.flatMap { list($0) } }
+
+    mutating func set(_ setting: Setting) {
+        let id = setting.id
+        var details = kinds[id.kind]?.removeValue(forKey: id.name) ?? NameTable()
+        details[id.detail ?? ""] = setting
+        kinds[id.kind, default: NameTable()][id.name] = details
+    }
+
+    mutating func clear(_ id: Setting.ID) {
+        guard var details = kinds[id.kind]?.removeValue(forKey: id.name), let detail = id.detail else { return }
+        details[detail] = nil
+        if !details.isEmpty { kinds[id.kind]?[id.name] = details }
+    }
+
+    /// A limit of the vhost or of a user; nil if there is none, or a negative one.
+    func limit(_ name: String, ofUser user: String? = nil) -> Int? {
+        switch self[user == nil ? .vhostLimit : .userLimit, user ?? "", detail: name] {
+        case .vhostLimit(let limit)?, .userLimit(let limit)?: limit.value < 0 ? nil : limit.value
+        default: nil
+        }
+    }
+}

@@ -1,0 +1,224 @@
+internal import WarrenJournal
+
+/// One pass over the oldest segments. Each is read back whole. Records that are still needed are copied to the
+/// journal's end, and the entries of their messages get the new location.
+///
+/// A message that moves between its queue and a client meanwhile is not found: its segment stays until a later pass.
+final class CompactionPass {
+    private var segments: ArraySlice<SegmentSize>
+    private let isWhole: Bool
+    private var attempt = 0
+    private var contents: SegmentContents?
+    private var nextRecord = 0
+    /// Whether a segment stays, because a message in it was not found.
+    private var hasLeftSome = false
+    private var copiedBytes = 0
+    /// `MessageStore.keptBytes` when the pass began.
+    let keptBytes: Int
+    /// Unacknowledged deliveries whose messages are in this segment.
+    private var held: [MessageName: (channel: ChannelReference, tag: UInt64)] = [:]
+    private var step = Step.begin
+    /// The pass waits for something else, which calls `goOn` afterwards.
+    private var isParked = false
+    /// The pass waits for room on the disk.
+    private var lacksRoom = false
+
+    private enum Step {
+        case begin, look, write
+    }
+
+    /// Who holds the entry that a record names.
+    private enum Holder {
+        case queue(ClassicQueue)
+        case channel(Channel, tag: UInt64)
+    }
+
+    init(_ segments: [SegmentSize], keptBytes: Int, isWhole: Bool) {
+        self.segments = segments[...]
+        self.keptBytes = keptBytes
+        self.isWhole = isWhole
+    }
+
+    /// Does one slice; returns whether the pass has ended or waits for something else.
+    func proceed(in node: Node) -> Bool {
+        isParked = false
+        switch step {
+        case .begin: begin(in: node)
+        case .look: look(in: node)
+        case .write: write(in: node)
+        }
+        return isParked || !node.store.space.isRunning(self)
+    }
+
+    private func goOn(in node: Node) {
+        node.later(.control { [self] in proceed(in: $0) })
+        node.wakeUnlessTicking()
+    }
+
+    /// Goes on if the pass waits for room on the disk.
+    func tryAgain(in node: Node) {
+        guard lacksRoom else { return }
+        lacksRoom = false
+        goOn(in: node)
+    }
+
+    private func begin(in node: Node) {
+        while let size = segments.first, node.store.segmentUse.count(in: size.segment) == 0 { next() }
+        guard let size = segments.first, isWhole || !node.store.space.isRoomEnough(before: size.segment),
+            node.store.failure == nil
+        else { return end(in: node) }
+        guard node.store.space.mayCopy(size.bytes) else {
+            // If the pass ended here, the next one would copy in vain: only a whole pass learns how much is needed.
+            (isParked, lacksRoom) = (true, true)
+            return
+        }
+        step = .look
+        guard attempt == 0 else { return }
+        isParked = true
+        let contents = SegmentContents(segment: size.segment)
+        node.configuration.storage.read(contents, byteCount: size.bytes) { [self] in
+            self.contents = contents
+            goOn(in: node)
+        }
+    }
+
+    private func end(in node: Node) {
+        node.store.space.ended(self, hasLeftSome: hasLeftSome, copiedBytes: segments.isEmpty ? copiedBytes : nil)
+    }
+
+    private func next() {
+        segments = segments.dropFirst()
+        attempt = 0
+        contents = nil
+        step = .begin
+    }
+
+    /// Collects the unacknowledged deliveries of the segment: they cannot be looked up by the names of their messages.
+    private func look(in node: Node) {
+        isParked = true
+        nextRecord = 0
+        held = [:]
+        let segment = segments.first?.segment ?? 0
+        step = .write
+        node.visitUnacked(
+            { [self] node, entry, queue, channel, tag in
+                guard entry.isJournaled(in: segment) else { return nil }
+                if queue.isDeleted || entry.isRelayed || queue.isStale(entry) {
+                    // A delivery of a deleted queue does not survive a restart, nor does one from an earlier term of this
+                    // node as leader: only the current leader has that message. Neither is counted any more.
+                    node.store.unkeep(entry)
+                    return entry.uncounted
+                }
+                held[MessageName(queue: queue.id, sequence: entry.sequence)] = (channel, tag)
+                return nil
+            },
+            finished: { [self] in goOn(in: $0) })
+    }
+
+    private func write(in node: Node) {
+        guard let contents, let size = segments.first else { return end(in: node) }
+        guard !node.store.isBusy else {
+            // Let the disk catch up first.
+            isParked = true
+            node.store.whenBacklogShrinks { [self] in goOn(in: $0) }
+            return
+        }
+        let start = node.store.journal.appended
+        var records = node.slice(Limits.rewrittenPerSlice)
+        var bytes = Limits.rewrittenBytesPerSlice
+        while nextRecord < contents.recordCount, records > 0, bytes > 0 {
+            let written = contents.withRecord(nextRecord) { write($0, in: node) }
+            bytes -= written.bytes
+            records -= max(1, written.names)
+            nextRecord += 1
+        }
+        copiedBytes += Int(node.store.journal.appended.rawValue - start.rawValue)
+        guard nextRecord == contents.recordCount else { return }
+        guard node.store.segmentUse.count(in: size.segment) > 0 else { return next() }
+        if let failure = contents.failure, !isWhole {
+            // A message that is still needed cannot be read.
+            node.store.fail(failure)
+            return end(in: node)
+        }
+        attempt += 1
+        step = .begin
+        if attempt == Limits.rewritingAttempts {
+            hasLeftSome = true
+            next()
+        }
+    }
+
+    /// Copies a record if it is still needed. Returns how many bytes were written, and how many names were looked up.
+    private func write(_ record: JournalRecord, in node: Node) -> (bytes: Int, names: Int) {
+        if record.kind == RecordKind.chunk.rawValue { return (node.store.bodies.rewriteChunk(record), 1) }
+        guard let publish = PublishRecord(record) else { return (0, 0) }
+        var names: [(name: MessageName, holder: Holder, wallExpiry: UInt64)] = []
+        for index in 0..<publish.nameCount {
+            let name = publish.name(index)
+            if let holder = holder(of: name, record.location, in: node), hasBody(of: publish, name, holder, in: node) {
+                names.append((name, holder, publish.expiry(index)))
+            }
+        }
+        guard !names.isEmpty else { return (0, publish.nameCount) }
+        let location = node.store.journal(
+            copyOf: publish, as: record.kind == RecordKind.transient.rawValue ? .transient : .publish,
+            for: names.map { ($0.name, $0.wallExpiry) })
+        let bodyBytes = publish.shape.bodyBytes
+        for (name, holder, _) in names {
+            node.store.keep(bodyBytes: bodyBytes, in: location.segment)
+            node.store.unkeep(bodyBytes: bodyBytes, in: record.location.segment)
+            switch holder {
+            case .queue(let queue):
+                _ = queue.update(name.sequence) { moved($0, from: record.location, to: location, in: node) }
+            case .channel(let channel, let tag):
+                _ = channel.unacked.update(tag) { moved($0, from: record.location, to: location, in: node) }
+            }
+        }
+        return (publish.message.count, publish.nameCount)
+    }
+
+    /// The entry of a message that has been copied.
+    private func moved(_ entry: QueueEntry, from old: JournalLocation, to new: JournalLocation, in node: Node)
+        -> QueueEntry
+    {
+        if !entry.isCold {
+            let bytes = node.store.memory.bytes(of: entry.record)
+            let known = MessageRecord.location(of: bytes)
+            if known == old {
+                MessageRecord.setLocation(new, of: bytes)
+            } else if known != new {
+                // The copy for other queues has another location: one location is not enough for all of them.
+                MessageRecord.setLocation(.none, of: bytes)
+            }
+        }
+        return entry.moved(to: new)
+    }
+
+    private func holder(of name: MessageName, _ location: JournalLocation, in node: Node) -> Holder? {
+        guard let queue = node.queue(id: name.queue) else { return nil }
+        if let held = held[name], let channel = node.channel(held.channel),
+            channel.unacked.holds(held.tag, name, in: location.segment)
+        {
+            return .channel(channel, tag: held.tag)
+        }
+        guard let stored = queue.stored, stored.entry(name.sequence)?.isJournaled(in: location.segment) == true else {
+            return nil
+        }
+        return .queue(stored)
+    }
+
+    /// Whether a message still has the body that a record names. A mirror that begins anew gets its messages again, and
+    /// large ones with new bodies: then the record before is of no use.
+    private func hasBody(of publish: PublishRecord, _ name: MessageName, _ holder: Holder, in node: Node) -> Bool {
+        guard publish.shape.isChunked else { return true }
+        let entry =
+            switch holder {
+            case .queue(let queue): queue.entry(name.sequence)
+            case .channel(let channel, let tag): channel.unacked.entry(tag)
+            }
+        guard let entry, !entry.isCold else { return false }
+        let bytes = UnsafeRawPointer(node.store.memory.bytes(of: entry.record))
+        return MessageRecord.bodyID(of: bytes, MessageRecord.shape(of: bytes))
+            == publish.bodyID
+    }
+}

@@ -1,0 +1,130 @@
+internal import WarrenJournal
+
+/// Relocates messages to regain memory. Memory is freed in whole segments, so a single remaining message keeps a MiB: a
+/// queue with a few hundred dead letters could fill the memory. When too much is wasted like that, the remaining
+/// messages are copied into common segments.
+final class Defragmentation {
+    /// Unowned: the store outlives its parts.
+    private unowned(unsafe) let store: MessageStore
+    private var isRunning = false
+    /// Whether the present pass has relocated a message.
+    private var hasRelocated = false
+    /// Wasted bytes that the last pass could not regain.
+    private var immovable = 0
+
+    init(_ store: MessageStore) { self.store = store }
+
+    /// Begins a pass over all ready and unacknowledged messages if more memory is wasted than messages take.
+    func beginIfWorthIt() {
+        guard !isRunning else { return }
+        let live = store.memory.liveBytes
+        let idle = store.memory.occupiedBytes - live
+        immovable = min(immovable, idle)
+        let allowed = store.node.configuration.maxIdleBytes ?? store.node.configuration.memoryLimit / Limits.idlePart
+        guard idle - immovable > max(live, allowed) else { return }
+        isRunning = true
+        hasRelocated = false
+        let replyQueues: [Queue?] = store.node.waitingReplies.queues
+        var queues = [store.node.topology.queues.slots, replyQueues].joined()[...]
+        var place = DefragmentationPlace()
+        store.node.later(
+            .control { [self] node in
+                var budget = node.slice(Limits.sliceEntries)
+                while let next = queues.first, budget > 0 {
+                    budget -= 1
+                    if let queue = next, !queue.isDeleted,
+                        queue.stored?.relocate(from: &place, budget: &budget) == false
+                    {
+                        return false
+                    }
+                    place = DefragmentationPlace()
+                    queues.removeFirst()
+                }
+                guard queues.isEmpty else { return false }
+                node.visitUnacked({ [self] _, entry, _, _, _ in relocated(entry) }) { [self] _ in
+                    isRunning = false
+                    // If nothing was relocated, defragmentation cannot free this memory: later checks ignore it.
+                    let left = store.memory.occupiedBytes - store.memory.liveBytes
+                    immovable = hasRelocated ? 0 : left
+                }
+                return true
+            })
+    }
+
+    /// Relocates an entry's message and returns the changed entry; nil if the entry stays as it is.
+    func relocated(_ entry: QueueEntry) -> QueueEntry? {
+        guard !entry.isCold else { return nil }
+        let old = store.memory.bytes(of: entry.record)
+        let isShared = store.memory.references(to: entry.record) > 1
+        guard MessageRecord.isChunked(old) else {
+            guard store.memory.isLone(entry.record) else { return nil }
+            return isShared ? unshared(entry) : entry.warmed(at: relocate(entry.record))
+        }
+        // The chunks of a large body belong to one record, so a record that several queues share stays where it is.
+        guard !isShared else { return nil }
+        let shape = MessageRecord.shape(of: old)
+        for index in 0..<shape.chunkCount {
+            var chunk = MessageRecord.chunk(index, of: old, shape)
+            guard let memory = chunk.memory, store.memory.isLone(memory), store.memory.references(to: memory) == 1
+            else {
+                continue
+            }
+            chunk.memory = relocate(memory)
+            MessageRecord.setChunk(index, to: chunk, of: old, shape)
+        }
+        guard store.memory.isLone(entry.record) else { return nil }
+        let id = MessageRecord.bodyID(of: old, shape)
+        let record = relocate(entry.record)
+        if id != 0 { store.bodies[id] = record }
+        return entry.warmed(at: record)
+    }
+
+    /// The entry with a record of its own: a copy, if other queues have the message too. Nil if that must wait.
+    func unshared(_ entry: QueueEntry) -> QueueEntry? {
+        guard store.memory.references(to: entry.record) > 1 else { return entry }
+        let old = store.memory.bytes(of: entry.record)
+        // While the publisher waits for the disk, an early confirm counts all references to a shared record: it must
+        // stay one.
+        guard MessageRecord.publish(of: old).publisher == 0 || MessageRecord.location(of: old) < store.journal.readable
+        else {
+            return nil
+        }
+        let record = relocate(entry.record)
+        MessageRecord.setPublish(0, by: 0, of: store.memory.bytes(of: record))
+        return entry.warmed(at: record)
+    }
+
+    private func relocate(_ record: RecordPosition) -> RecordPosition {
+        hasRelocated = true
+        return store.memory.relocate(record)
+    }
+}
+
+/// How far a pass has come in a queue: the last sequences that it has looked at.
+struct DefragmentationPlace {
+    var sorted: UInt64 = 0
+    var ready: UInt64 = 0
+}
+
+extension ClassicQueue {
+    /// Relocates the messages behind a place, as far as the budget goes; returns whether all have been visited.
+    func relocate(from place: inout DefragmentationPlace, budget: inout Int) -> Bool {
+        var seen: [UInt64] = []
+        sorted.visit(after: place.sorted) { entry in
+            guard budget > 0 else { return false }
+            budget -= 1
+            place.sorted = entry.sequence
+            seen.append(entry.sequence)
+            return true
+        }
+        for sequence in seen { _ = sorted.update(sequence, node.store.defragmentation.relocated) }
+        var index = ready.firstPlace(from: place.ready + 1) { $0.sequence }
+        while index < ready.count, budget > 0 {
+            budget -= 1
+            place.ready = ready[index].sequence
+            if let relocated = node.store.defragmentation.relocated(ready[index]) { ready[index] = relocated }
+            index += 1
+        }
+        return budget > 0
+    }
+}

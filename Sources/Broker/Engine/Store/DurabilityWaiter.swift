@@ -1,0 +1,65 @@
+internal import WarrenAMQP
+internal import WarrenJournal
+
+/// An event that waits until the journal is durable up to a position.
+struct DurabilityWaiter {
+    enum Event {
+        /// Publishes of a channel are confirmed.
+        case confirms(ConfirmRun)
+        /// A change of the topology is answered.
+        case answer(Origin, Answer)
+        /// A transaction is committed.
+        case commit(TransactionEnd)
+        /// An outbox may hand over its transactions up to this number.
+        case posted(TransactionOutbox, UInt64)
+        /// A Raft group's records are durable.
+        case raft(RaftReplica, RaftDurability)
+        /// A mirror may acknowledge an operation of its leader.
+        case mirrored(Mirror, session: UInt64, operation: UInt64)
+        /// The dead letter of a mirrored queue's message is on the disk.
+        case deadLetter(MirroredDeadLetter)
+    }
+
+    var position: JournalPosition
+    var event: Event
+}
+
+extension DurabilityWaiter.Event {
+    /// The disk has everything that the event waited for.
+    func happen(in node: Node) {
+        switch self {
+        case .confirms(let run): run.channel.settleConfirms(run.first, through: run.last)
+        case .answer(let origin, let answer): node.answer(origin, answer)
+        case .commit(let end): end.durable(in: node)
+        case .posted(let outbox, let number): outbox.isDurable(upTo: number)
+        case .raft(let replica, let event): replica.happened(event)
+        case .mirrored(let mirror, let session, let operation): mirror.durable(session, operation)
+        case .deadLetter(let letter): letter.goOn(isDone: true)
+        }
+    }
+
+    /// The disk has failed: publishers get a `basic.nack`, and the control plane gets the error. All others learn it
+    /// from their closed connections.
+    func fail(_ error: StorageError, in node: Node) {
+        switch self {
+        case .confirms(let run):
+            run.channel.settleConfirms(run.first, through: run.last, isRefused: true)
+            run.channel.sayConfirms()
+        case .answer(.control(let number), _):
+            node.answerControl(number, .failed(ProtocolException(.internalError, error.description)))
+        case .answer, .commit, .posted, .raft, .mirrored, .deadLetter: break
+        }
+    }
+}
+
+/// Publishes of one channel that follow each other, and wait for the same write.
+final class ConfirmRun {
+    let channel: Channel
+    let first: UInt64
+    @exclusivity(unchecked) var last: UInt64
+
+    init(_ number: UInt64, of channel: Channel) {
+        self.channel = channel
+        (first, last) = (number, number)
+    }
+}

@@ -1,0 +1,79 @@
+internal import WarrenJournal
+
+/// Bounds the memory for messages: while `MessageStore.isEvicting`, messages that are on disk leave memory and become
+/// cold. `ClassicQueue+Cold.swift` chooses them, and reads them back.
+final class Eviction {
+    /// Unowned: the store outlives its parts.
+    private unowned(unsafe) let store: MessageStore
+    /// The position of the queue whose turn it is, in the node's list.
+    private var nextQueue = 0
+    /// Whether a pass over the unacknowledged deliveries is under way.
+    private var isEvictingUnacked = false
+    /// When the last such pass was due, in units of `Limits.evictionWindows` memory checks.
+    private var lastPass: UInt64 = 0
+
+    init(_ store: MessageStore) { self.store = store }
+
+    /// Evicts a slice of ready messages; the queues take turns. Returns whether there is more to do.
+    func evictSome() -> Bool {
+        let node: Node = store.node
+        var budget = node.slice(Limits.evictedPerTick)
+        let hasMore = node.rollForward.evict(&budget)
+        let queues = node.topology.queues.slots
+        guard !queues.isEmpty else { return hasMore }
+        let kept = min(Limits.keptWarmBytes, node.configuration.warmBytesInForce / 2 / queues.count)
+        for _ in 0..<min(Limits.evictingQueuesPerTick, queues.count) {
+            nextQueue = nextQueue < queues.count ? nextQueue : 0
+            if queues[nextQueue]?.stored?.evict(keeping: kept, budget: &budget) == true { return true }
+            nextQueue += 1
+        }
+        return hasMore
+    }
+
+    /// Evicts unacknowledged messages in slices, once in `Limits.evictionWindows` memory checks. Many of them reach the
+    /// disk only after their delivery.
+    func evictUnacked(inMemoryCheck number: UInt64) {
+        // Compares periods, because the caller skips a check while it counts very many queues.
+        guard number / Limits.evictionWindows > lastPass else { return }
+        lastPass = number / Limits.evictionWindows
+        // A commit may be reading some of them back.
+        guard store.isEvicting, !isEvictingUnacked, store.openCommits == 0 else { return }
+        isEvictingUnacked = true
+        store.node.visitUnacked({ [self] _, entry, _, _, _ in
+            guard entry.isJournaled, !entry.isCold, let evicted = evicted(entry), evicted.isCold else { return nil }
+            return evicted
+        }) { [self] _ in isEvictingUnacked = false }
+    }
+
+    /// Frees the memory of a message that is on disk, and returns its cold entry. Returns the same entry if the message
+    /// must stay in memory, and nil if the disk does not have it yet.
+    func evicted(_ entry: QueueEntry) -> QueueEntry? {
+        let location = MessageRecord.location(of: store.memory.bytes(of: entry.record))
+        // A message that is not in the journal stays in memory.
+        guard location != .none else { return entry }
+        guard location < store.journal.readable else { return nil }
+        if entry.isChunked {
+            store.bodies.evictChunks(of: entry.record)
+            return entry
+        }
+        // The message was copied for other queues, but not for this one: only the old location names it.
+        guard entry.isJournaled(in: location.segment) else { return entry }
+        store.release(entry.record)
+        return entry.evicted(at: location)
+    }
+}
+
+extension MessageStore {
+    /// The entry to keep for a sent delivery: cold if memory is short and the message is on disk.
+    @inline(__always)
+    func entryToHold(_ entry: QueueEntry) -> QueueEntry {
+        // The chunks of a large body are still to be sent.
+        guard isEvicting, entry.isJournaled, !entry.isChunked else { return entry }
+        return eviction.evicted(entry) ?? entry
+    }
+}
+
+extension NodeConfiguration {
+    /// Bytes of messages in memory above which messages that are on disk leave it.
+    var warmBytesInForce: Int { warmBytes ?? memoryLimit / Limits.warmPart }
+}

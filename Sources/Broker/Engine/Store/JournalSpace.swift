@@ -1,0 +1,144 @@
+internal import WarrenJournal
+
+/// Bounds the journal's size. It removes the oldest segments once nothing in them is needed.
+///
+/// If a few old messages keep many segments, a `CompactionPass` copies their records to the journal's end. A settlement
+/// names a message, not a location, so it ends the copies too.
+final class JournalSpace {
+    /// Unowned: the store outlives its parts.
+    private unowned(unsafe) let store: MessageStore
+    /// Segments to remove once the journal is durable up to a position.
+    private var removal: (last: UInt64, at: JournalPosition)?
+    /// The last segment at a start that found damage; nil once all segments up to it are removed.
+    private(set) var damagedThrough: UInt64?
+    private var pass: CompactionPass?
+    /// No pass begins before the journal has grown to this size.
+    private var nextPassBytes = 0
+    /// Bytes that the last whole pass has copied, and `MessageStore.keptBytes` when it began.
+    private var lastPass = (copiedBytes: 0, keptBytes: 0)
+
+    init(_ store: MessageStore) { self.store = store }
+
+    private var node: Node { store.node }
+
+    // MARK: Removing
+
+    /// A start has found damage. All segments up to this one are copied and removed, so that the next start finds none.
+    func foundDamage(through segment: UInt64?) { damagedThrough = segment }
+
+    /// Frees what it can after a start, once all messages are back in their queues.
+    func reclaimAfterStart() {
+        if damagedThrough == nil { reclaim() } else { compact(always: true) }
+    }
+
+    /// Removes the oldest segments in which nothing is needed. First everything journaled so far must be durable:
+    /// otherwise a crash could lose the ends of their messages.
+    func reclaim() {
+        guard store.journal.keepsBytes else { return }
+        if let (last, position) = removal {
+            guard position <= store.journal.durable else { return }
+            removal = nil
+            store.removeSegments(through: last)
+            if let damagedThrough, last >= damagedThrough { self.damagedThrough = nil }
+        }
+        guard store.openCommits == 0 else { return }
+        guard let last = lastEmptySegment else { return compact() }
+        // Until this node has joined its Raft groups, any segment may hold records of theirs.
+        guard !node.storedGroups.isHeld else { return }
+        // Keep the newest whole copy of the topology, each Raft group's last snapshot, and all behind them. A cluster's
+        // topology is a Raft group.
+        let topologyFloor = node.cluster == nil ? store.topology.floor : .max
+        let floor = min(topologyFloor, node.replicas.floor ?? .max)
+        let below = store.journal.segmentSizes.last { $0.segment <= last && $0.segment < floor }
+        if let below {
+            // A later call removes them, when the disk has got this far.
+            removal = (below.segment, store.journal.appended)
+            return
+        }
+        // Segments go oldest first, so these block all later ones: weigh the rewrite against the whole journal.
+        let size = damagedThrough == nil ? store.journal.byteCount : .max
+        #if PLANTED_FAULTS
+            if node.plantedFault == .unreadableFirstIndex, last >= topologyFloor {
+                return store.topology.beginRewrite()
+            }
+        #endif
+        if last >= topologyFloor, size > store.topology.byteCount * Limits.snapshotGain {
+            store.topology.beginRewrite()
+        } else {
+            node.replicas.rewrite(through: last, freeing: size)
+        }
+    }
+
+    /// The last segment up to which the journal has no unsettled message. The open segment does not count.
+    private var lastEmptySegment: UInt64? {
+        store.journal.segmentSizes.prefix {
+            $0.segment < store.journal.segment && store.segmentUse.count(in: $0.segment) == 0
+        }.last?.segment
+    }
+
+    // MARK: Compacting
+
+    /// About how many bytes of the journal messages need. `keptBytes` is inexact: it lacks their headers, and counts a
+    /// body for each of its queues. So this goes by what the last whole pass had to copy.
+    private var neededBytes: Int {
+        let (copied, kept) = lastPass
+        guard store.keptBytes < kept else { return copied + store.keptBytes - kept }
+        return Int(Double(copied) * Double(store.keptBytes) / Double(kept))
+    }
+
+    /// Size above which the journal is compacted.
+    private var allowance: Int {
+        let (needed, segmentBytes) = (neededBytes, node.configuration.segmentBytes)
+        guard node.alarms.isDiskShort else {
+            return max(segmentBytes * Limits.minJournalSegments, needed * Limits.journalFactor)
+        }
+        // Publishers wait for room on the disk: a little garbage is reason enough.
+        let others = store.topology.byteCount + node.replicas.all.reduce(0) { $0 + $1.neededBytes }
+        return needed + others + max(segmentBytes * 2, needed / Limits.shortDiskPart)
+    }
+
+    /// Begins a pass if the journal is several times as large as needed, or `always`.
+    func compact(always: Bool = false) {
+        pass?.tryAgain(in: node)
+        // Restored messages may not be in their queues yet, and would not be found.
+        guard pass == nil, store.openCommits == 0, !node.storedGroups.isHeld, node.cluster?.recovered.isEmpty ?? true
+        else { return }
+        let size = store.journal.byteCount
+        let isWorthIt = damagedThrough != nil || size > allowance
+        guard always || (isWorthIt && size > nextPassBytes) else { return }
+        // New records go to later segments, and what the disk has not written yet cannot be read.
+        let end = min(store.journal.segment, store.journal.readable.segment)
+        let old = store.journal.segmentSizes.filter { $0.segment < end }
+        guard !old.isEmpty else { return }
+        let pass = CompactionPass(old, keptBytes: store.keptBytes, isWhole: always || damagedThrough != nil)
+        self.pass = pass
+        node.later(.control { pass.proceed(in: $0) })
+        node.wakeUnlessTicking()
+    }
+
+    /// Whether the disk has room for copies of so many bytes. The old records are removed only afterwards.
+    func mayCopy(_ byteCount: Int) -> Bool { byteCount < roomForCopies }
+
+    /// Bytes on the disk that copies may take; negative if the disk is nearly full. It visits every Raft group.
+    var roomForCopies: Int {
+        let configuration = node.configuration
+        guard let free = configuration.storage.freeBytes else { return .max }
+        return free / configuration.nodesOnDisk - configuration.segmentBytes - node.replicas.unwrittenBytes
+    }
+
+    /// Whether the journal is small enough once all segments before this one are removed.
+    func isRoomEnough(before segment: UInt64) -> Bool {
+        let left = store.journal.segmentSizes.reduce(0) { $0 + ($1.segment < segment ? 0 : $1.bytes) }
+        return left <= allowance / 2
+    }
+
+    func isRunning(_ pass: CompactionPass) -> Bool { self.pass === pass }
+
+    /// A pass has ended; `copiedBytes` is nil if it did not look at all segments.
+    func ended(_ pass: CompactionPass, hasLeftSome: Bool, copiedBytes: Int?) {
+        self.pass = nil
+        if let copiedBytes { lastPass = (copiedBytes, pass.keptBytes) }
+        // Some segments could not be emptied. Try again when the journal has grown by a segment.
+        nextPassBytes = hasLeftSome ? store.journal.byteCount + node.configuration.segmentBytes : 0
+    }
+}

@@ -1,0 +1,221 @@
+internal import WarrenBasics
+internal import WarrenJournal
+
+/// Bodies over `Limits.chunkBytes`, which lie in chunks. Each chunk is a record of its own in the journal, written as
+/// soon as it has come, and read back when it is sent. A chunk counts once a message names its body.
+final class LargeBodies {
+    /// Unowned: the store outlives its parts.
+    private unowned(unsafe) let store: MessageStore
+    /// The records of the messages whose chunks are in the journal, by the ids of their bodies.
+    private var records: [UInt64: RecordPosition] = [:]
+    private var lastID: UInt64 = 0
+    /// Chunks that are being read back, and the callbacks that wait for each.
+    private var waiters: [JournalLocation: [(Node) -> Void]] = [:]
+
+    init(_ store: MessageStore) { self.store = store }
+
+    /// Whether the journal holds no body of a message.
+    var isEmpty: Bool { records.isEmpty }
+
+    /// The record of the message that has the body with this id.
+    subscript(id: UInt64) -> RecordPosition? {
+        get { records[id] }
+        set { records[id] = newValue }
+    }
+
+    /// A start has found this id in the journal: new ids must be higher.
+    func reserve(_ id: UInt64) { lastID = max(lastID, id) }
+
+    /// Gives the body of a message an id. It is unique: it follows the size of the journal, which only grows.
+    func register(_ record: RecordPosition) -> UInt64 {
+        lastID = max(lastID + 1, store.journal.appended.rawValue)
+        records[lastID] = record
+        return lastID
+    }
+
+    /// Writes a chunk down; returns where. It counts as needed until `forgetChunk`.
+    func journalChunk(_ memory: RecordPosition, _ index: Int, byteCount: Int, of body: UInt64) -> JournalLocation {
+        journalChunk(
+            UnsafeRawBufferPointer(start: store.memory.bytes(of: memory), count: byteCount), index, of: body)
+    }
+
+    func journalChunk(_ bytes: UnsafeRawBufferPointer, _ index: Int, of body: UInt64) -> JournalLocation {
+        var writer = store.append(.chunk, byteCount: ChunkRecord.headerBytes + bytes.count)
+        writer.write(body)
+        writer.write(UInt64(index))
+        writer.write(bytes)
+        store.keep(bodyBytes: bytes.count, in: store.journal.segment)
+        return store.journal.location
+    }
+
+    /// Journals the chunks that are not journaled yet, before the message that names them. Stops when `limit` bytes
+    /// wait for the disk. Returns whether all chunks are journaled.
+    @discardableResult
+    func journalChunks(
+        of position: RecordPosition, _ shape: MessageRecord.Shape, pendingBytes limit: Int = .max
+    ) -> Bool {
+        let record = store.memory.bytes(of: position)
+        var id = MessageRecord.bodyID(of: record, shape)
+        if id == 0 {
+            id = register(position)
+            MessageRecord.setBodyID(id, of: record, shape)
+        }
+        for index in 0..<shape.chunkCount {
+            var chunk = MessageRecord.chunk(index, of: record, shape)
+            guard chunk.location == .none, let memory = chunk.memory else { continue }
+            guard store.journal.pendingBytes < limit else { return false }
+            let count = MessageRecord.chunkBytes(index, of: shape.bodyBytes)
+            chunk.location = journalChunk(memory, index, byteCount: count, of: id)
+            MessageRecord.setChunk(index, to: chunk, of: record, shape)
+        }
+        return true
+    }
+
+    /// Frees a chunk, in memory and in the journal.
+    func forgetChunk(_ chunk: MessageRecord.Chunk, byteCount: Int) {
+        if let memory = chunk.memory { store.memory.release(memory) }
+        guard chunk.location != .none else { return }
+        store.unkeep(bodyBytes: byteCount, in: chunk.location.segment)
+    }
+
+    /// Frees all chunks of a body.
+    func releaseChunks(of record: UnsafeRawPointer) {
+        let shape = MessageRecord.shape(of: record)
+        for index in 0..<shape.chunkCount {
+            forgetChunk(
+                MessageRecord.chunk(index, of: record, shape),
+                byteCount: MessageRecord.chunkBytes(index, of: shape.bodyBytes))
+        }
+        records[MessageRecord.bodyID(of: record, shape)] = nil
+    }
+
+    // MARK: Cold chunks
+
+    /// The memory of a chunk; nil if it must be read back. Then this starts reading, and calls `ready` at the end.
+    func chunkMemory(
+        _ index: Int, of record: RecordPosition, _ shape: MessageRecord.Shape, ready: @escaping (Node) -> Void
+    ) -> RecordPosition? {
+        let bytes = UnsafeRawPointer(store.memory.bytes(of: record))
+        let chunk = MessageRecord.chunk(index, of: bytes, shape)
+        if let memory = chunk.memory { return memory }
+        if waiters[chunk.location] != nil {
+            waiters[chunk.location]?.append(ready)
+            return nil
+        }
+        waiters[chunk.location] = [ready]
+        // Retained until the chunk has been read, and until this returns: the storage may answer at once.
+        store.memory.retain(record, by: 2)
+        defer { store.release(record) }
+        let count = MessageRecord.chunkBytes(index, of: shape.bodyBytes)
+        store.fetch([JournalFetch.Piece(at: chunk.location, expectedBytes: 16 + count)]) { [self] fetch, node in
+            receive(fetch, index, of: record, shape)
+            store.release(record)
+            for ready in waiters.removeValue(forKey: chunk.location) ?? [] { ready(node) }
+        }
+        return MessageRecord.chunk(index, of: store.memory.bytes(of: record), shape).memory
+    }
+
+    /// Whether all chunks of a body are in memory. If not, starts reading the first missing one, and calls `ready` at the
+    /// end; without `ready` it only looks.
+    func hasChunks(of record: RecordPosition, ready: ((Node) -> Void)?) -> Bool {
+        let bytes = UnsafeRawPointer(store.memory.bytes(of: record))
+        let shape = MessageRecord.shape(of: bytes)
+        let missing = (0..<shape.chunkCount).first { MessageRecord.chunk($0, of: bytes, shape).memory == nil }
+        // If the storage answers at once, `ready` has gone on already.
+        if let missing, let ready { _ = chunkMemory(missing, of: record, shape, ready: ready) }
+        return missing == nil
+    }
+
+    private func receive(
+        _ fetch: JournalFetch, _ index: Int, of record: RecordPosition, _ shape: MessageRecord.Shape
+    ) {
+        let bytes = store.memory.bytes(of: record)
+        var chunk = MessageRecord.chunk(index, of: bytes, shape)
+        // Another read may have been faster, or the journal has moved the chunk.
+        guard chunk.memory == nil, chunk.location == fetch.pieces[0].location else { return }
+        let count = MessageRecord.chunkBytes(index, of: shape.bodyBytes)
+        let id = MessageRecord.bodyID(of: bytes, shape)
+        do throws(StorageError) {
+            let memory = try fetch.withRecord(0) { found -> RecordPosition? in
+                guard found.kind == RecordKind.chunk.rawValue, let chunk = ChunkRecord(found.payload), chunk.body == id,
+                    chunk.index == UInt64(index), chunk.bytes.count == count, let start = chunk.bytes.baseAddress
+                else { return nil }
+                let memory = store.memory.allocate(count)
+                store.memory.bytes(of: memory).copyMemory(from: start, byteCount: count)
+                return memory
+            }
+            guard let memory else { return store.fail(misplaced: chunk.location) }
+            chunk.memory = memory
+            MessageRecord.setChunk(index, to: chunk, of: bytes, shape)
+        } catch {
+            store.fail(error)
+        }
+    }
+
+    /// Frees the memory of a chunk that is on disk.
+    func evictChunk(_ index: Int, of record: RecordPosition, _ shape: MessageRecord.Shape) {
+        let bytes = store.memory.bytes(of: record)
+        var chunk = MessageRecord.chunk(index, of: bytes, shape)
+        guard let memory = chunk.memory, chunk.location != .none, chunk.location < store.journal.readable else {
+            return
+        }
+        store.memory.release(memory)
+        chunk.memory = nil
+        MessageRecord.setChunk(index, to: chunk, of: bytes, shape)
+    }
+
+    /// Frees the memory of all chunks of a body that are on disk.
+    func evictChunks(of record: RecordPosition) {
+        let shape = store.shape(of: record)
+        for index in 0..<shape.chunkCount { evictChunk(index, of: record, shape) }
+    }
+
+    // MARK: Dead letters
+
+    /// Moves a body's chunks to another record instead of copying them. Nothing else may use the old record.
+    func moveChunks(from old: RecordPosition, to new: RecordPosition) {
+        let (source, target) = (store.memory.bytes(of: old), store.memory.bytes(of: new))
+        let (from, to) = (MessageRecord.shape(of: source), MessageRecord.shape(of: target))
+        guard from.isChunked, from.chunkCount == to.chunkCount else { return }
+        let id = MessageRecord.bodyID(of: source, from)
+        MessageRecord.setBodyID(id, of: target, to)
+        MessageRecord.setBodyID(0, of: source, from)
+        if id != 0 { records[id] = new }
+        for index in 0..<from.chunkCount {
+            MessageRecord.setChunk(index, to: MessageRecord.chunk(index, of: source, from), of: target, to)
+            MessageRecord.setChunk(index, to: MessageRecord.Chunk(), of: source, from)
+        }
+    }
+
+    /// Shares a body's chunks with another record, because others still use the old one. All chunks must be in memory.
+    /// The journal gets a second copy.
+    func shareChunks(of old: RecordPosition, with new: RecordPosition) {
+        let (source, target) = (store.memory.bytes(of: old), store.memory.bytes(of: new))
+        let (from, to) = (MessageRecord.shape(of: source), MessageRecord.shape(of: target))
+        MessageRecord.setBodyID(0, of: target, to)
+        for index in 0..<from.chunkCount {
+            let memory = MessageRecord.chunk(index, of: source, from).memory
+            if let memory { store.memory.retain(memory) }
+            MessageRecord.setChunk(index, to: MessageRecord.Chunk(memory: memory), of: target, to)
+        }
+    }
+
+    // MARK: Compaction
+
+    /// Copies a chunk if its body is still needed; returns how many bytes were written.
+    func rewriteChunk(_ record: JournalRecord) -> Int {
+        guard let found = ChunkRecord(record.payload), let position = records[found.body] else { return 0 }
+        let (id, number, part) = (found.body, found.index, found.bytes)
+        let bytes = store.memory.bytes(of: position)
+        let shape = MessageRecord.shape(of: bytes)
+        guard number < UInt64(shape.chunkCount) else { return 0 }
+        var chunk = MessageRecord.chunk(Int(number), of: bytes, shape)
+        guard chunk.location == record.location else { return 0 }
+        // Count the copy before the old record is forgotten.
+        let location = journalChunk(part, Int(number), of: id)
+        store.unkeep(bodyBytes: part.count, in: record.location.segment)
+        chunk.location = location
+        MessageRecord.setChunk(Int(number), to: chunk, of: bytes, shape)
+        return part.count
+    }
+}

@@ -1,0 +1,151 @@
+internal import WarrenBasics
+internal import WarrenJournal
+
+/// Writes the records of messages. `RecordKind` describes their fields.
+extension MessageStore {
+    /// Journals a message that has just been put into some queues, in one record for all durable ones. With
+    /// `hasOwnExpiries` the record says for each queue when the message expires there.
+    @inline(__always)
+    func journal(
+        _ record: RecordPosition, in queues: [Queue], durable: Int, expiry: UInt64, hasOwnExpiries: Bool = false
+    ) {
+        let bytes = memory.bytes(of: record)
+        let shape = MessageRecord.shape(of: bytes)
+        // The chunks of a large body are written before the message, if they are not yet.
+        if shape.isChunked { bodies.journalChunks(of: record, shape) }
+        let count = shape.journaledBytes
+        let nameBytes = MessageName.byteCount + (hasOwnExpiries ? 8 : 0)
+        var writer = append(
+            .publish, or: .transactionPublish, ofCommit: currentCommit,
+            byteCount: PublishRecord.headerBytes + durable * nameBytes + count)
+        PublishRecord.writeHeader(
+            to: &writer, wallExpiry: wallExpiry(expiry),
+            names: hasOwnExpiries ? durable | PublishRecord.ownExpiries : durable, messageBytes: count)
+        for queue in queues where queue.isDurable {
+            MessageName(queue: queue.id, sequence: queue.classic?.lastSequence ?? 0).write(to: &writer)
+            if hasOwnExpiries { writer.write(wallExpiry(queue.expiry(of: expiry))) }
+        }
+        writer.write(from: bytes + MessageRecord.memoryBytes, count: count)
+        MessageRecord.setLocation(journal.location, of: bytes)
+        keep(durable, bodyBytes: shape.isChunked ? 0 : shape.bodyBytes, in: journal.segment)
+    }
+
+    /// Journals a message that a mirror has got from its leader; returns the flags for its entry.
+    func journal(mirrored record: RecordPosition, as name: MessageName, wallExpiry: UInt64) -> UInt32 {
+        let shape = shape(of: record)
+        guard journal.keepsBytes else {
+            pass(byteCount: shape.bodyBytes)
+            return 0
+        }
+        let flags = QueueEntry.flags(journaledIn: openSegment()) | (shape.isChunked ? QueueEntry.chunked : 0)
+        if shape.isChunked { bodies.journalChunks(of: record, shape) }
+        journal(record, as: .publish, name, wallExpiry: wallExpiry)
+        return flags
+    }
+
+    /// Journals a message that does not survive a restart, so that it can leave memory. Returns its new entry; nil if
+    /// this must be tried again later.
+    func spill(_ entry: QueueEntry, of queue: Queue) -> QueueEntry? {
+        // What is written only to free memory must not fill the disk.
+        guard !node.alarms.isDiskShort else { return nil }
+        let shape = shape(of: entry.record)
+        if shape.isChunked {
+            guard bodies.journalChunks(of: entry.record, shape, pendingBytes: Limits.rewritingPendingBytes) else {
+                return nil
+            }
+            // Only the chunks leave memory. The record stays, because it has their locations; its own tells when they
+            // may leave.
+            MessageRecord.setLocation(journal.location, of: memory.bytes(of: entry.record))
+            var spilled = entry
+            spilled.flags |= QueueEntry.chunked
+            return spilled
+        }
+        // A record has one location, so a message in several queues is written for each of them. A message in many queues
+        // stays in memory: its copies would take far more of the disk than they free.
+        guard memory.references(to: entry.record) <= Limits.spilledCopies else { return entry }
+        guard let own = defragmentation.unshared(entry) else { return nil }
+        let name = MessageName(queue: queue.id, sequence: entry.sequence)
+        journal(own.record, as: .transient, name, wallExpiry: wallExpiry(entry.expiry))
+        return own.spilled(to: journal.location)
+    }
+
+    /// Journals a message for one queue, outside any commit.
+    private func journal(_ record: RecordPosition, as kind: RecordKind, _ name: MessageName, wallExpiry: UInt64) {
+        let bytes = memory.bytes(of: record)
+        let shape = MessageRecord.shape(of: bytes)
+        let count = shape.journaledBytes
+        var writer = append(kind, byteCount: PublishRecord.headerBytes + MessageName.byteCount + count)
+        PublishRecord.writeHeader(to: &writer, wallExpiry: wallExpiry, names: 1, messageBytes: count)
+        name.write(to: &writer)
+        writer.write(from: bytes + MessageRecord.memoryBytes, count: count)
+        MessageRecord.setLocation(journal.location, of: bytes)
+        keep(bodyBytes: shape.isChunked ? 0 : shape.bodyBytes, in: journal.segment)
+    }
+
+    /// Copies a message's record to the journal's end, for some of its queues; returns the new location.
+    func journal(
+        copyOf publish: PublishRecord, as kind: RecordKind, for names: [(name: MessageName, wallExpiry: UInt64)]
+    ) -> JournalLocation {
+        let nameBytes = names.count * (MessageName.byteCount + 8)
+        var writer = append(kind, byteCount: PublishRecord.headerBytes + nameBytes + publish.message.count)
+        PublishRecord.writeHeader(
+            to: &writer, wallExpiry: QueueEntry.never, names: names.count | PublishRecord.ownExpiries,
+            messageBytes: publish.message.count)
+        for (name, wallExpiry) in names {
+            name.write(to: &writer)
+            writer.write(wallExpiry)
+        }
+        writer.write(publish.message)
+        return journal.location
+    }
+
+    /// Journals that messages have ended.
+    func journal(ends names: [MessageName], commit: UInt64?) {
+        var writer = append(
+            .settle, or: .transactionSettle, ofCommit: commit, byteCount: names.count * MessageName.byteCount)
+        for name in names { name.write(to: &writer) }
+    }
+
+    /// Journals that all ready messages of a queue have ended.
+    func journalPurge(of classic: ClassicQueue) {
+        let queue: Queue = classic.queue
+        guard journal.keepsBytes, queue.isDurable else { return }
+        let ranges = classic.readyRanges
+        guard !ranges.isEmpty else { return }
+        var writer = append(.settleRange, byteCount: ranges.count * 24)
+        for range in ranges {
+            writer.write(queue.id)
+            writer.write(range.lowerBound)
+            writer.write(range.upperBound)
+        }
+    }
+
+    /// Journals that the earlier records of a queue's messages do not count any more.
+    func journalNewBeginning(of queue: Queue) {
+        append(.begunAnew, number: queue.id)
+    }
+
+    /// Adds a record of `kind`. In a commit of several slices it is of `kindInCommit`, and begins with the commit's number.
+    @inline(__always)
+    private func append(
+        _ kind: RecordKind, or kindInCommit: RecordKind, ofCommit commit: UInt64?, byteCount: Int
+    ) -> ByteWriter {
+        guard let commit else { return append(kind, byteCount: byteCount) }
+        var writer = append(kindInCommit, byteCount: 8 + byteCount)
+        writer.write(commit)
+        return writer
+    }
+
+    // MARK: Clocks
+
+    /// An expiry on the node's clock as nanoseconds since 1970, which mean the same after a restart and on other nodes.
+    @inline(__always)
+    func wallExpiry(_ expiry: UInt64) -> UInt64 {
+        expiry == QueueEntry.never ? expiry : expiry &+ node.configuration.clockOffset
+    }
+
+    /// The reverse of `wallExpiry`.
+    func expiry(ofWall expiry: UInt64) -> UInt64 {
+        expiry == QueueEntry.never ? expiry : expiry - min(expiry, node.configuration.clockOffset)
+    }
+}

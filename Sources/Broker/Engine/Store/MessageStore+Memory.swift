@@ -1,0 +1,124 @@
+internal import WarrenJournal
+
+/// Copies messages into memory and out of it. A new record has one reference.
+extension MessageStore {
+    /// Puts a message that was read back into memory.
+    func allocate(readBack publish: PublishRecord, at location: JournalLocation) -> RecordPosition {
+        let record = memory.allocate(MessageRecord.memoryBytes + publish.message.count)
+        let bytes = memory.bytes(of: record)
+        MessageRecord.setLocation(location, of: bytes)
+        MessageRecord.setPublish(0, by: 0, of: bytes)
+        if let start = publish.message.baseAddress {
+            (bytes + MessageRecord.memoryBytes).copyMemory(from: start, byteCount: publish.message.count)
+        }
+        return record
+    }
+
+    /// Puts a message from the leader into memory, without the chunks of a large body. Nil if the bytes are malformed.
+    func allocate(mirrored message: UnsafeRawBufferPointer) -> (RecordPosition, MessageRecord.Shape)? {
+        guard message.count >= MessageRecord.fixedBytes, let start = message.baseAddress else { return nil }
+        let shape = MessageRecord.shape(of: start - MessageRecord.memoryBytes)
+        guard shape.bodyBytes >= 0, UInt64(shape.bodyBytes) <= Limits.messageBytes,
+            shape.isChunked == (shape.bodyBytes > Limits.chunkBytes),
+            shape.journaledBytes - (shape.isChunked ? 8 : 0) == message.count
+        else { return nil }
+        let record = memory.allocate(
+            MessageRecord.byteCount(
+                key: shape.keyBytes, header: shape.headerBytes, body: shape.bodyBytes, isChunked: shape.isChunked))
+        let bytes = memory.bytes(of: record)
+        MessageRecord.setLocation(.none, of: bytes)
+        MessageRecord.setPublish(0, by: 0, of: bytes)
+        (bytes + MessageRecord.memoryBytes).copyMemory(from: start, byteCount: message.count)
+        if shape.isChunked {
+            MessageRecord.setBodyID(0, of: bytes, shape)
+            for index in 0..<shape.chunkCount {
+                MessageRecord.setChunk(index, to: MessageRecord.Chunk(), of: bytes, shape)
+            }
+        }
+        return (record, shape)
+    }
+
+    /// Copies a body from one piece into its record: in one piece too, or in chunks.
+    func storeBody(_ body: UnsafeRawBufferPointer, in record: RecordPosition) {
+        guard let source = body.baseAddress else { return }
+        let target = memory.bytes(of: record)
+        let stored = MessageRecord.shape(of: target)
+        guard stored.isChunked else {
+            return (target + stored.bodyOffset).copyMemory(from: source, byteCount: body.count)
+        }
+        MessageRecord.setBodyID(0, of: target, stored)
+        for index in 0..<stored.chunkCount {
+            let size = MessageRecord.chunkBytes(index, of: body.count)
+            let chunk = memory.allocate(size)
+            memory.bytes(of: chunk).copyMemory(from: source + index * Limits.chunkBytes, byteCount: size)
+            MessageRecord.setChunk(
+                index, to: MessageRecord.Chunk(memory: chunk), of: memory.bytes(of: record), stored)
+        }
+    }
+
+    /// Makes the record of a message that the broker publishes itself. Its body is still to be stored.
+    func allocate(key: [UInt8], header: [UInt8], bodyBytes: Int) -> RecordPosition {
+        let isChunked = bodyBytes > Limits.chunkBytes
+        let record = memory.allocate(
+            MessageRecord.byteCount(key: key.count, header: header.count, body: bodyBytes, isChunked: isChunked))
+        key.withUnsafeBytes { key in
+            header.withUnsafeBytes { header in
+                _ = MessageRecord.begin(
+                    memory.bytes(of: record), key: key, header: header, bodyBytes: bodyBytes, isChunked: isChunked)
+            }
+        }
+        return record
+    }
+
+    /// Gives a new record the body of another one, which must be in memory as a whole.
+    func copyBody(of old: RecordPosition, to new: RecordPosition) {
+        let shape = shape(of: old)
+        guard !shape.isChunked else { return bodies.shareChunks(of: old, with: new) }
+        // A journal of format 1 has large bodies in one piece too.
+        storeBody(
+            UnsafeRawBufferPointer(start: memory.bytes(of: old) + shape.bodyOffset, count: shape.bodyBytes), in: new)
+    }
+
+    /// The payload of a message's content header. Valid until the record is released or moved.
+    func header(of record: RecordPosition) -> UnsafeRawBufferPointer {
+        let bytes = memory.bytes(of: record)
+        let shape = MessageRecord.shape(of: bytes)
+        return UnsafeRawBufferPointer(start: bytes + shape.headerOffset, count: shape.headerBytes)
+    }
+
+    /// Calls `body` with a message in one piece, in the format of the journal; nil if a part of a large body is not in
+    /// memory.
+    @inline(__always)
+    func withJournaledBytes<Result>(
+        of record: RecordPosition, _ body: (UnsafeRawBufferPointer) -> Result
+    ) -> Result? {
+        let bytes = UnsafeRawPointer(memory.bytes(of: record))
+        let shape = MessageRecord.shape(of: bytes)
+        guard shape.isChunked else {
+            return body(UnsafeRawBufferPointer(start: bytes + MessageRecord.memoryBytes, count: shape.journaledBytes))
+        }
+        return withGatheredBytes(bytes, shape, body)
+    }
+
+    private func withGatheredBytes<Result>(
+        _ bytes: UnsafeRawPointer, _ shape: MessageRecord.Shape, _ body: (UnsafeRawBufferPointer) -> Result
+    ) -> Result? {
+        let before = shape.bodyOffset
+        var whole = [UInt8](repeating: 0, count: before + shape.bodyBytes)
+        let isWhole = whole.withUnsafeMutableBytes { target -> Bool in
+            guard let start = target.baseAddress else { return false }
+            let end = MessageRecord.begin(
+                start, key: UnsafeRawBufferPointer(start: bytes + shape.keyOffset, count: shape.keyBytes),
+                header: UnsafeRawBufferPointer(start: bytes + shape.headerOffset, count: shape.headerBytes),
+                bodyBytes: shape.bodyBytes, isChunked: false)
+            for index in 0..<shape.chunkCount {
+                guard let chunk = MessageRecord.chunk(index, of: bytes, shape).memory else { return false }
+                (end + index * Limits.chunkBytes).copyMemory(
+                    from: memory.bytes(of: chunk), byteCount: MessageRecord.chunkBytes(index, of: shape.bodyBytes))
+            }
+            return true
+        }
+        guard isWhole else { return nil }
+        return whole.withUnsafeBytes { body(UnsafeRawBufferPointer(rebasing: $0[MessageRecord.memoryBytes...])) }
+    }
+}

@@ -1,0 +1,369 @@
+internal import DequeModule
+internal import WarrenBasics
+internal import WarrenJournal
+
+/// A node's messages, in memory and in the journal.
+///
+/// Queues hold only entries. An entry names a record in `memory`, or a location in the journal if the message is cold.
+/// The store writes records to the journal in batches, tells the events that wait for the disk, and counts which parts
+/// of the journal are still needed. Its parts keep their own state:
+///
+/// - `bodies` holds large bodies in chunks,
+/// - `eviction` and `defragmentation` free memory,
+/// - `space` removes and compacts the journal's segments,
+/// - `topology` journals the declarations of a single node,
+/// - `Recovery` reads the journal at a start.
+final class MessageStore {
+    // swift-format-ignore: NeverUseImplicitlyUnwrappedOptionals
+    /// Unowned: the node outlives everything it owns.
+    private(set) unowned(unsafe) var node: Node!  // set by the node's initialiser
+    /// The records of the messages that are in memory, with reference counts.
+    let memory = VolatileSegments()
+    @exclusivity(unchecked) private(set) var journal: Journal
+    /// The disk failure after which nothing can be stored any more.
+    @exclusivity(unchecked) private(set) var failure: StorageError?
+
+    private(set) lazy var bodies = LargeBodies(self)
+    private(set) lazy var eviction = Eviction(self)
+    private(set) lazy var defragmentation = Defragmentation(self)
+    private(set) lazy var space = JournalSpace(self)
+    private(set) lazy var topology = TopologyJournal(self)
+
+    /// Whether memory for messages is short, so that messages which are on disk leave it.
+    @exclusivity(unchecked) private(set) var isEvicting = false
+
+    // What the journal must keep.
+    /// How many unsettled messages and chunks each segment of the journal holds.
+    @exclusivity(unchecked) private(set) var segmentUse = SegmentUse()
+    /// Their bytes, about.
+    @exclusivity(unchecked) private(set) var keptBytes = 0
+
+    // What goes into the next batch.
+    /// Messages that have ended in this tick.
+    @exclusivity(unchecked) private var ended: [MessageName] = []
+
+    // Commits of several slices.
+    /// How many of them have begun and are not complete.
+    private(set) var openCommits = 0
+    private(set) var lastCommit: UInt64 = 0
+    /// The number of the commit whose slice is being written.
+    @exclusivity(unchecked) private(set) var currentCommit: UInt64?
+    /// Messages that have ended in this slice.
+    private var endedInCommit: [MessageName] = []
+
+    // What waits for the disk.
+    /// In the order of their positions.
+    @exclusivity(unchecked) private var waiters = Deque<DurabilityWaiter>()
+    /// The last waiter, if more publishes may join it. Those that are on their way to the disk must not wait for later
+    /// ones.
+    @exclusivity(unchecked) private var openRun: ConfirmRun?
+    private var awaitingBacklog: [(Node) -> Void] = []
+    private var onAllWritten: (() -> Void)?
+    /// Records that nothing waits for are written after a moment, so that more of them share one write.
+    private var isFlushTimerSet = false
+    private var isFlushDue = false
+    /// The position behind the record of `journalStart`.
+    @exclusivity(unchecked) private var startEnd = JournalPosition.zero
+
+    init(_ configuration: NodeConfiguration) {
+        journal = Journal(storage: configuration.storage, segmentLimit: configuration.segmentBytes)
+    }
+
+    /// Called once, by the node's initialiser.
+    func attach(to node: Node) { self.node = node }
+
+    /// Continues the journal that a start has read.
+    func resume(after recovered: RecoveredJournal) {
+        let configuration = node.configuration
+        journal = Journal(storage: configuration.storage, after: recovered, segmentLimit: configuration.segmentBytes)
+    }
+
+    // MARK: Records in memory
+
+    @inline(__always)
+    func shape(of record: RecordPosition) -> MessageRecord.Shape { MessageRecord.shape(of: memory.bytes(of: record)) }
+
+    /// Releases one reference to a message. The last one frees its record and its chunks.
+    @inline(__always)
+    func release(_ record: RecordPosition) {
+        if memory.references(to: record) == 1 {
+            let bytes = UnsafeRawPointer(memory.bytes(of: record))
+            if MessageRecord.isChunked(bytes) { bodies.releaseChunks(of: bytes) }
+        }
+        memory.release(record)
+    }
+
+    /// Does a slice of eviction if memory for messages is short. Returns whether there is more to do.
+    func evictSome() -> Bool {
+        isEvicting = journal.keepsBytes && memory.occupiedBytes > node.configuration.warmBytesInForce
+        return isEvicting && eviction.evictSome()
+    }
+
+    // MARK: Records in the journal
+
+    /// Adds a record to the next batch, and returns the writer for its payload.
+    @inline(__always)
+    func append(_ kind: RecordKind, byteCount: Int) -> ByteWriter {
+        ByteWriter(journal.append(kind: kind.rawValue, byteCount: byteCount), count: byteCount)
+    }
+
+    /// Adds a record that holds only a number.
+    func append(_ kind: RecordKind, number: UInt64) {
+        var writer = append(kind, byteCount: 8)
+        writer.write(number)
+    }
+
+    /// Lets a Raft group add its records. Without a disk `write` is not called: nothing would read them back.
+    func appendRecords(_ write: (inout Journal) -> Void) {
+        if journal.keepsBytes { write(&journal) }
+    }
+
+    /// The number of the segment that takes the next record.
+    @inline(__always)
+    func openSegment() -> UInt64 { journal.openSegment() }
+
+    /// Without a disk: counts a persistent message, so that its confirm waits for the storage as it would for a disk.
+    func pass(byteCount: Int) { journal.pass(byteCount: byteCount) }
+
+    /// Whether the disk is so far behind that publishers must wait.
+    @inline(__always)
+    var isBehind: Bool { journal.pendingBytes > Limits.journalPendingBytes }
+
+    /// Whether the disk is so far behind that copying and other background work must wait.
+    var isBusy: Bool { journal.pendingBytes >= Limits.rewritingPendingBytes }
+
+    // MARK: What the journal must keep
+
+    /// Counts messages or chunks in a segment, each of so many bytes. The segment stays until they are gone.
+    @inline(__always)
+    func keep(_ count: Int = 1, bodyBytes: Int, in segment: UInt64) {
+        segmentUse.add(count, to: segment)
+        keptBytes += count * (bodyBytes + Self.recordOverhead)
+    }
+
+    /// Undoes `keep` for one message or chunk. The low bits of the segment's number are enough.
+    @inline(__always)
+    func unkeep(bodyBytes: Int, in segment: some BinaryInteger) {
+        segmentUse.remove(from: UInt32(truncatingIfNeeded: segment))
+        keptBytes -= bodyBytes + Self.recordOverhead
+    }
+
+    @inline(__always)
+    func unkeep(_ entry: QueueEntry) { unkeep(bodyBytes: entry.journaledBodyBytes, in: entry.segment) }
+
+    /// About how many bytes a message's record takes beside the body.
+    private static var recordOverhead: Int { 128 }
+
+    /// Deletes the oldest segments, up to this one.
+    func removeSegments(through last: UInt64) {
+        journal.removeSegments(through: last)
+        segmentUse.forget(through: last)
+    }
+
+    // MARK: Ends of messages
+
+    /// Removes a message that has left a queue for good, and journals that.
+    @inline(__always)
+    func end(_ entry: QueueEntry, of queue: Queue) {
+        if entry.isJournaled { noteEnd(entry, queue) }
+        if !entry.isCold { release(entry.record) }
+    }
+
+    @inline(never)
+    private func noteEnd(_ entry: QueueEntry, _ queue: Queue) {
+        unkeep(entry)
+        // A deleted queue's messages end with it.
+        guard !queue.isDeleted, entry.survives else { return }
+        let name = MessageName(queue: queue.id, sequence: entry.sequence)
+        if currentCommit == nil { ended.append(name) } else { endedInCommit.append(name) }
+    }
+
+    /// Removes a message whose end need not be journaled, or is already. Its publisher waits for the disk.
+    @inline(__always)
+    func forget(_ entry: QueueEntry) {
+        if entry.isJournaled { unkeep(entry) }
+        guard !entry.isCold else { return }
+        MessageRecord.setPublish(0, by: 0, of: memory.bytes(of: entry.record))
+        release(entry.record)
+    }
+
+    /// Journals this tick's dead letters for other nodes, then in one record the messages that have ended.
+    func journalEnds() {
+        node.rollForward.postDeadLetters()
+        guard !ended.isEmpty else { return }
+        journal(ends: ended, commit: nil)
+        ended.removeAll(keepingCapacity: true)
+    }
+
+    // MARK: Orderly stops
+
+    /// Journals how far each queue has delivered. The next start marks only these messages as redelivered.
+    func journalStop() {
+        // Until a member has restored its messages, its queues know nothing of them.
+        guard journal.keepsBytes, node.cluster?.recovered.isEmpty ?? true else { return }
+        // A mirror may take over and deliver more.
+        let queues = node.topology.queues.slots.compactMap { $0?.classic }.filter {
+            $0.queue.isDurable && $0.lastSequence > 0 && $0.queue.mirroring?.isMirrored != true
+        }
+        guard !queues.isEmpty else { return }
+        var writer = append(.stopped, byteCount: queues.count * MessageName.byteCount)
+        for classic in queues {
+            MessageName(queue: classic.queue.id, sequence: max(classic.deliveredUpTo, classic.markedUpTo)).write(
+                to: &writer)
+        }
+    }
+
+    /// Cancels the record of the last stop, which the next delivery makes untrue.
+    func journalStart() {
+        _ = append(.stopped, byteCount: 0)
+        (startEnd, isFlushDue) = (journal.appended, true)
+    }
+
+    /// Whether the disk has the record of `journalStart`, if there is one. Nothing may be delivered before.
+    var isStartDurable: Bool { journal.durable >= startEnd }
+
+    // MARK: Commits
+
+    /// Begins a commit of several slices and returns its number. A start ignores its records unless `closeCommit` has
+    /// followed. A commit of one slice needs no number: the disk has all of its batch or nothing.
+    func openCommit() -> UInt64 {
+        lastCommit = max(lastCommit + 1, journal.appended.rawValue)
+        openCommits += 1
+        return lastCommit
+    }
+
+    /// Runs a slice of a commit: messages that arrive or end meanwhile are journaled with its number, if it has one.
+    func inSlice<Result>(ofCommit number: UInt64?, _ work: () -> Result) -> Result {
+        currentCommit = number
+        let result = work()
+        if !endedInCommit.isEmpty {
+            journal(ends: endedInCommit, commit: number)
+            endedInCommit.removeAll(keepingCapacity: true)
+        }
+        currentCommit = nil
+        return result
+    }
+
+    /// Journals that a commit of several slices is complete.
+    func closeCommit(_ number: UInt64) {
+        append(.committed, number: number)
+        openCommits -= 1
+    }
+
+    // MARK: Waiting for the disk
+
+    /// Lets an event happen once everything journaled so far is durable.
+    func whenDurable(_ event: DurabilityWaiter.Event) {
+        guard journal.appended > journal.durable else { return event.happen(in: node) }
+        openRun = nil
+        waiters.append(DurabilityWaiter(position: journal.appended, event: event))
+    }
+
+    /// The same for the confirm of a publish. Publishes of a channel that follow each other share one waiter.
+    func confirmWhenDurable(_ channel: Channel, publish number: UInt64) {
+        if let run = openRun, run.channel === channel, run.last + 1 == number {
+            run.last = number
+            waiters[waiters.count - 1].position = journal.appended
+        } else {
+            let run = ConfirmRun(number, of: channel)
+            whenDurable(.confirms(run))
+            if journal.appended > journal.written { openRun = run }
+        }
+    }
+
+    /// Calls `resume` after the next write, or when the mirrors have caught up.
+    func whenBacklogShrinks(_ resume: @escaping (Node) -> Void) { awaitingBacklog.append(resume) }
+
+    /// Resumes the work of `whenBacklogShrinks`.
+    func resumeWriters() {
+        let waiting = awaitingBacklog
+        awaitingBacklog = []
+        for resume in waiting { resume(node) }
+    }
+
+    /// Calls `done` once the disk has taken everything that was journaled, or has failed.
+    func whenAllWritten(_ done: @escaping () -> Void) {
+        onAllWritten = done
+        tellAllWritten()
+    }
+
+    private func tellAllWritten() {
+        // A node that has shut down ticks no more, but a read that ends late may still add records.
+        if node.isShuttingDown { flush() }
+        guard !journal.isBusy, let done = onAllWritten else { return }
+        onAllWritten = nil
+        done()
+    }
+
+    // MARK: Writing and reading
+
+    /// Writes the next batch: at once if an event waits for it, otherwise after a moment, to gather more.
+    func flush() {
+        journalEnds()
+        guard journal.hasUnwritten else { return }
+        if isFlushDue || !waiters.isEmpty || !journal.keepsBytes || node.isShuttingDown { return write() }
+        guard !isFlushTimerSet else { return }
+        isFlushTimerSet = true
+        node.timers.insert(Timer(deadline: node.now.advanced(milliseconds: Limits.flushMilliseconds), target: .flush))
+    }
+
+    func flushTimerFired() { (isFlushTimerSet, isFlushDue) = (false, true) }
+
+    private func write() {
+        isFlushDue = false
+        guard let (storage, batch) = journal.beginFlush() else { return }
+        if let last = waiters.last, last.position <= journal.written { openRun = nil }
+        // Keeps the node alive. Not weak: weak references to the node would slow down all its reference counting.
+        let node: Node = node
+        storage.write(batch) { node.store.written(batch, $0) }
+    }
+
+    /// The disk has answered a write.
+    private func written(_ batch: JournalBatch, _ error: StorageError?) {
+        journal.completed(batch, error)
+        if let error {
+            fail(error)
+            return tellAllWritten()
+        }
+        while let waiter = waiters.first, waiter.position <= journal.durable {
+            waiters.removeFirst()
+            waiter.event.happen(in: node)
+        }
+        node.journalBecameDurable()
+        if node.isShuttingDown { tellAllWritten() }
+    }
+
+    /// Reads records back from the disk and calls `completed` on the loop.
+    func fetch(_ pieces: [JournalFetch.Piece], completed: @escaping (JournalFetch, Node) -> Void) {
+        guard pieces.allSatisfy({ $0.location < journal.readable }) else {
+            // Compaction has copied the record, and the disk does not have the copy yet.
+            isFlushDue = true
+            return whenBacklogShrinks { $0.store.fetch(pieces, completed: completed) }
+        }
+        let fetch = JournalFetch(pieces)
+        let node: Node = node
+        node.configuration.storage.fetch(fetch) {
+            completed(fetch, node)
+            node.wakeUnlessTicking()
+        }
+    }
+
+    // MARK: Failure
+
+    /// The disk has failed. Nothing is stored any more, and the node closes all connections (fail-stop).
+    func fail(_ error: StorageError) {
+        guard failure == nil else { return }
+        (failure, openRun) = (error, nil)
+        while let waiter = waiters.popFirst() { waiter.event.fail(error, in: node) }
+        node.storageFailed(error)
+    }
+
+    /// The journal holds another record than it should.
+    func fail(misplaced location: JournalLocation) {
+        fail(
+            StorageError(
+                "the journal's segment \(location.segment) does not hold what it should at byte \(location.offset). "
+                    + "Restore its directory from a copy, or start with --salvage to go on without what cannot be read."
+            ))
+    }
+}

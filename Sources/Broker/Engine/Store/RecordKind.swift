@@ -1,0 +1,186 @@
+internal import WarrenBasics
+internal import WarrenJournal
+
+/// The kinds of records in a node's journal. Sizes are in octets; numbers are little-endian.
+///
+///     publish, transient    a `PublishRecord`
+///     settle                for each message: `MessageName` 16
+///     settleRange           for each range: queue's id 8 | first sequence 8 | last sequence 8
+///     transactionPublish    transaction 8 | the fields of `publish`
+///     transactionSettle     transaction 8 | the fields of `settle`
+///     committed             transaction 8
+///     topology              see `TopologyRecord`
+///     chunk                 a `ChunkRecord`
+///     raftWrite, raftSnapshot   see `RaftRecord`
+///     begunAnew             queue's id 8
+///     stopped               for each queue: id 8 | arrival 8
+///
+/// A settlement ends the message of that name, whether the message's record comes before or after the settlement.
+/// Records of a commit of several ticks count only if its `committed` record follows.
+enum RecordKind: UInt8 {
+    case publish = 1
+    /// Messages that ended.
+    case settle = 2
+    /// Ready messages that were purged.
+    case settleRange = 3
+    case transactionPublish = 4
+    case transactionSettle = 5
+    /// The end of a commit.
+    case committed = 6
+    /// A change of the topology.
+    case topology = 7
+    /// A part of a large body. The part counts once a publish names the body.
+    case chunk = 8
+    /// Ignored. Earlier versions noted here how far a queue had delivered, but only after the deliveries.
+    case delivered = 9
+    /// A message that was journaled only to free memory. A restart ignores the message.
+    case transient = 10
+    /// The hard state of a Raft group and entries of its log.
+    case raftWrite = 11
+    /// A piece of a snapshot of a Raft group.
+    case raftSnapshot = 12
+    /// Earlier records of the queue's messages do not count any more. The same names may follow again.
+    case begunAnew = 13
+    /// An orderly stop: messages behind the arrival have never been delivered. Only the last such record counts, and a
+    /// start cancels it with an empty one.
+    case stopped = 14
+}
+
+/// One message of one queue, as records name it.
+struct MessageName: Hashable {
+    static let byteCount = 16
+    /// Bit in a written sequence with which earlier versions marked a message that had been delivered.
+    static let deliveredBit: UInt64 = 1 << 63
+
+    let queue: UInt64
+    let sequence: UInt64
+
+    @inline(__always)
+    func write(to writer: inout ByteWriter) {
+        writer.write(queue)
+        writer.write(sequence)
+    }
+}
+
+extension MessageName {
+    /// Nil if the bytes are malformed.
+    init?(from reader: inout ByteReader) {
+        guard let queue = reader.uint64(), let sequence = reader.uint64(),
+            // No id or sequence gets this high. Adding to one that is damaged could overflow.
+            queue >> 62 == 0, (sequence & ~Self.deliveredBit) >> 62 == 0
+        else { return nil }
+        self.init(queue: queue, sequence: sequence)
+    }
+}
+
+/// A message's record in the journal, read in place.
+///
+///     0   expiry           8 octets   nanoseconds since 1970, all ones for never
+///     8   queues           4 octets   with the bit `ownExpiries`, the expiry above does not count
+///     12  message size     4 octets
+///     16  for each queue:  16 octets  a `MessageName`; the highest bit of its sequence does not count
+///                          8 octets   only with `ownExpiries`: the message's expiry in this queue
+///         message                     see `MessageRecord`; of a body in chunks only the id
+struct PublishRecord {
+    static let headerBytes = 16
+    /// Bit in the written number of queues: the message has an expiry of its own in each.
+    static let ownExpiries = 1 << 31
+
+    private let wallExpiry: UInt64
+    let nameCount: Int
+    /// Bytes of each name, with the expiry behind it if there is one.
+    private let nameBytes: Int
+    let shape: MessageRecord.Shape
+    /// The message as in `MessageRecord`, without the fields that exist only in memory.
+    let message: UnsafeRawBufferPointer
+    private let nameTable: UnsafeRawBufferPointer
+
+    /// Reads a payload without the number of a transaction before it; nil if it is malformed.
+    init?(_ payload: UnsafeRawBufferPointer) {
+        var reader = ByteReader(payload)
+        guard let wallExpiry = reader.uint64(), let written = reader.uint32(), let messageBytes = reader.uint32()
+        else { return nil }
+        let names = Int(written) & ~Self.ownExpiries
+        let nameBytes = MessageName.byteCount + (written == names ? 0 : 8)
+        guard names > 0, let nameTable = reader.bytes(names * nameBytes), reader.remaining == messageBytes,
+            let shape = MessageRecord.shape(journaled: reader.rest)
+        else { return nil }
+        for index in 0..<names {
+            var row = ByteReader(nameTable, at: index * nameBytes)
+            if MessageName(from: &row) == nil { return nil }
+        }
+        self.wallExpiry = wallExpiry
+        nameCount = names
+        self.nameBytes = nameBytes
+        self.shape = shape
+        message = reader.rest
+        self.nameTable = nameTable
+    }
+
+    @inline(__always)
+    static func writeHeader(to writer: inout ByteWriter, wallExpiry: UInt64, names: Int, messageBytes: Int) {
+        writer.write(wallExpiry)
+        writer.write(UInt32(truncatingIfNeeded: names))
+        writer.write(UInt32(truncatingIfNeeded: messageBytes))
+    }
+
+    /// Reads a record of a message, also one of a transaction.
+    init?(_ record: JournalRecord) {
+        switch RecordKind(rawValue: record.kind) {
+        case .publish?, .transient?: self.init(record.payload)
+        case .transactionPublish?: self.init(record.payload.dropFirst(8))
+        default: return nil
+        }
+    }
+
+    /// One of the names.
+    func name(_ index: Int) -> MessageName {
+        var row = ByteReader(nameTable, at: index * nameBytes)
+        // `init` has checked that all names are there.
+        let name = MessageName(from: &row) ?? MessageName(queue: 0, sequence: 0)
+        return MessageName(queue: name.queue, sequence: name.sequence & ~MessageName.deliveredBit)
+    }
+
+    /// When the message expires in one of the queues: nanoseconds since 1970, or `QueueEntry.never`.
+    func expiry(_ index: Int) -> UInt64 {
+        guard nameBytes > MessageName.byteCount else { return wallExpiry }
+        return nameTable.dropFirst(index * nameBytes + MessageName.byteCount).firstNumber ?? wallExpiry
+    }
+
+    /// The id of the body, if the body is in chunks.
+    var bodyID: UInt64? { message.dropFirst(shape.bodyOffset - MessageRecord.memoryBytes).firstNumber }
+
+    func names(_ name: MessageName) -> Bool { (0..<nameCount).contains { self.name($0) == name } }
+}
+
+/// A part of a large body in the journal, read in place.
+///
+///     0   body             8 octets   its id
+///     8   index            8 octets   of the part
+///     16  bytes
+struct ChunkRecord {
+    static let headerBytes = 16
+
+    let body: UInt64
+    let index: UInt64
+    let bytes: UnsafeRawBufferPointer
+
+    /// Nil if the payload is too short.
+    init?(_ payload: UnsafeRawBufferPointer) {
+        var reader = ByteReader(payload)
+        guard let body = reader.uint64(), let index = reader.uint64() else { return nil }
+        (self.body, self.index, bytes) = (body, index, reader.rest)
+    }
+}
+
+extension UnsafeRawBufferPointer {
+    /// The number in the first 8 bytes; nil if there are fewer.
+    var firstNumber: UInt64? {
+        var reader = ByteReader(self)
+        return reader.uint64()
+    }
+
+    func dropFirst(_ bytes: Int) -> UnsafeRawBufferPointer {
+        UnsafeRawBufferPointer(rebasing: self[Swift.min(bytes, count)...])
+    }
+}

@@ -1,0 +1,363 @@
+internal import WarrenAMQP
+internal import WarrenBasics
+package import WarrenJournal
+internal import WarrenRaft
+
+extension Node {
+    /// Restores the node from its journal: `read` passes on every record in order and returns where the journal ends.
+    /// To be called once, before the first connection.
+    /// - Throws: The errors of `read`. Also if a quorum queue's log is incomplete, or if a declaration cannot be read;
+    ///   with `salvages` the node goes on without the declaration and its messages.
+    package func recover(
+        salvages: Bool = false, _ read: ((JournalRecord) -> Void) throws(StorageError) -> RecoveredJournal
+    ) throws(StorageError) -> RecoverySummary {
+        try Recovery(self).run(salvages: salvages, read)
+    }
+}
+
+/// One start of a node: reads the journal, and puts the messages that have not ended back into their queues.
+private final class Recovery {
+    /// A record of a commit that took several slices.
+    private struct Uncommitted {
+        var kind: RecordKind
+        var bytes: [UInt8]
+        var location: JournalLocation
+    }
+
+    private let node: Node
+    private let store: MessageStore
+    /// By the ids of their queues.
+    private var messages: [UInt64: RecoveredMessages] = [:]
+    /// Records of such commits, by the transaction's number, until the `committed` record comes.
+    private var uncommitted: [UInt64: [Uncommitted]] = [:]
+    /// Chunks that no message has named yet, by the body's id and the chunk's index.
+    private var chunks: [UInt64: [UInt64: (location: JournalLocation, byteCount: Int)]] = [:]
+    /// All messages with a body in chunks. They keep their chunks until the whole journal has been read, even if they have
+    /// ended: a compaction may have written a message again for one of its queues, after it had ended in all others.
+    private var chunked: [RecordPosition] = []
+    /// Stored records of Raft groups.
+    private var groups = StoredGroups()
+    /// The last record of an orderly stop: queues, and how far they have delivered.
+    private var stop: [MessageName] = []
+    /// Changes of the topology that cannot be read.
+    private var unreadableChanges = 0
+    private var summary = RecoverySummary()
+
+    init(_ node: Node) {
+        self.node = node
+        store = node.store
+    }
+
+    func run(
+        salvages: Bool, _ read: ((JournalRecord) -> Void) throws(StorageError) -> RecoveredJournal
+    ) throws(StorageError) -> RecoverySummary {
+        node.storedGroups.isHeld = true
+        let recovered = try read(apply)
+        for record in chunked { store.release(record) }
+        guard unreadableChanges == 0 || salvages else {
+            throw StorageError(
+                "\(unreadableChanges) of the journal's declarations cannot be read: another version of Warren wrote "
+                    + "them. Start that one, or start with --salvage to go on without them and their messages.")
+        }
+        store.resume(after: recovered)
+        if !stop.isEmpty { store.journalStart() }
+        // The record that has cancelled the stop may be in a damaged part.
+        if recovered.damage.isEmpty { for name in stop { messages[name.queue]?.deliveredUpTo = name.sequence } }
+        store.topology.recovered(from: recovered.segments.first?.segment ?? 0)
+        summary.damage = recovered.damage
+        groups.isHeld = true
+        groups.isSalvaged = !recovered.damage.isEmpty
+        node.storedGroups = groups
+        node.rollForward.restore(&messages, in: node)
+        if let cluster = node.cluster { restart(cluster) } else { finish() }
+        // Without this the node would start, and close every connection.
+        if let failure = store.failure { throw failure }
+        if !recovered.damage.isEmpty { store.space.foundDamage(through: recovered.segments.last?.segment) }
+        // A member of a cluster must first know which messages it may keep, before it copies any.
+        if node.cluster == nil || recovered.damage.isEmpty { store.space.reclaimAfterStart() }
+        return summary
+    }
+
+    // MARK: Records
+
+    private func messages(of queue: UInt64) -> RecoveredMessages {
+        if let known = messages[queue] { return known }
+        let fresh = RecoveredMessages()
+        messages[queue] = fresh
+        return fresh
+    }
+
+    private func apply(_ record: JournalRecord) {
+        guard let kind = RecordKind(rawValue: record.kind) else {
+            summary.unreadable += 1
+            return
+        }
+        switch kind {
+        case .transactionPublish, .transactionSettle:
+            guard let number = record.payload.firstNumber else { return summary.unreadable += 1 }
+            uncommitted[number, default: []].append(
+                Uncommitted(
+                    kind: kind == .transactionPublish ? .publish : .settle, bytes: Array(record.payload.dropFirst(8)),
+                    location: record.location))
+        case .committed:
+            guard let number = record.payload.firstNumber else { return summary.unreadable += 1 }
+            for record in uncommitted.removeValue(forKey: number) ?? [] {
+                record.bytes.withUnsafeBytes { apply(record.kind, $0, record.location) }
+            }
+        default: apply(kind, record.payload, record.location)
+        }
+    }
+
+    private func apply(
+        _ kind: RecordKind, _ payload: UnsafeRawBufferPointer, _ location: JournalLocation
+    ) {
+        let isReadable =
+            switch kind {
+            case .publish: applyPublish(payload, location)
+            case .settle: applySettle(payload)
+            case .settleRange: applyRanges(payload)
+            case .topology: node.cluster == nil && applyTopology(payload)
+            case .raftWrite: groups.applyWrite(payload, in: location.segment)
+            case .raftSnapshot: groups.applySnapshot(payload)
+            case .chunk: applyChunk(payload, location)
+            case .stopped: applyStop(payload)
+            case .transient, .delivered: true
+            case .begunAnew: applyBeginning(payload)
+            case .transactionPublish, .transactionSettle, .committed: false
+            }
+        if !isReadable { summary.unreadable += 1 }
+    }
+
+    /// Restores a message without its body, which is read back when it is needed.
+    private func applyPublish(
+        _ payload: UnsafeRawBufferPointer, _ location: JournalLocation
+    ) -> Bool {
+        guard let publish = PublishRecord(payload) else { return false }
+        let size = UInt32(clamping: publish.shape.bodyBytes)
+        var record: RecordPosition?
+        for index in 0..<publish.nameCount {
+            let name = publish.name(index)
+            let messages = self.messages(of: name.queue)
+            guard messages.expects(name.sequence) else { continue }
+            let expiry = store.expiry(ofWall: publish.expiry(index))
+            // Journaled messages are persistent. The flag makes mirrors journal them too.
+            let flags = QueueEntry.persistent
+            let entry: QueueEntry
+            if publish.shape.isChunked {
+                if let record { store.memory.retain(record) }
+                guard let kept = record ?? allocate(chunked: publish, at: location) else { return false }
+                record = kept
+                entry = QueueEntry(
+                    sequence: name.sequence, record: kept, bodyBytes: size,
+                    flags: flags | QueueEntry.flags(journaledIn: location.segment) | QueueEntry.chunked, expiry: expiry)
+            } else {
+                entry = QueueEntry(
+                    sequence: name.sequence, cold: location, bodyBytes: size, flags: flags, expiry: expiry)
+            }
+            messages.add(entry)
+            store.keep(bodyBytes: entry.journaledBodyBytes, in: location.segment)
+        }
+        return true
+    }
+
+    /// Puts a message with a body in chunks into memory, without the chunks. Their records lie before the message's, or
+    /// behind it after a compaction. Nil if the message names no body.
+    private func allocate(
+        chunked publish: PublishRecord, at location: JournalLocation
+    ) -> RecordPosition? {
+        let (message, shape) = (publish.message, publish.shape)
+        guard let id = publish.bodyID, id != 0 else { return nil }
+        let known = store.bodies[id]
+        if let known, isCopy(publish, of: known) {
+            store.memory.retain(known)
+            return known
+        }
+        let record = store.memory.allocate(
+            MessageRecord.byteCount(
+                key: shape.keyBytes, header: shape.headerBytes, body: shape.bodyBytes, isChunked: true))
+        let bytes = store.memory.bytes(of: record)
+        MessageRecord.setLocation(location, of: bytes)
+        MessageRecord.setPublish(0, by: 0, of: bytes)
+        if let start = message.baseAddress {
+            (bytes + MessageRecord.memoryBytes).copyMemory(from: start, byteCount: message.count)
+        }
+        for index in 0..<shape.chunkCount { MessageRecord.setChunk(index, to: MessageRecord.Chunk(), of: bytes, shape) }
+        store.bodies[id] = record
+        store.memory.retain(record)
+        chunked.append(record)
+        // The message was dead-lettered: the old one, which had the body before, ends in the same batch.
+        if let known { store.bodies.moveChunks(from: known, to: record) }
+        for (index, chunk) in (chunks.removeValue(forKey: id) ?? [:]).sorted(by: { $0.key < $1.key }) {
+            _ = set(chunk.location, byteCount: chunk.byteCount, ofChunk: index, of: record)
+        }
+        return record
+    }
+
+    /// Whether a record is a copy of a message that is known.
+    private func isCopy(_ publish: PublishRecord, of known: RecordPosition) -> Bool {
+        let bytes = UnsafeRawPointer(store.memory.bytes(of: known))
+        let count = MessageRecord.shape(of: bytes).journaledBytes
+        return UnsafeRawBufferPointer(start: bytes + MessageRecord.memoryBytes, count: count)
+            .elementsEqual(publish.message)
+    }
+
+    /// Notes where a chunk lies. A later copy, made by a compaction, replaces an earlier one.
+    private func applyChunk(
+        _ payload: UnsafeRawBufferPointer, _ location: JournalLocation
+    ) -> Bool {
+        guard let chunk = ChunkRecord(payload), chunk.body >> 62 == 0 else { return false }
+        store.bodies.reserve(chunk.body)
+        guard let record = store.bodies[chunk.body] else {
+            chunks[chunk.body, default: [:]][chunk.index] = (location, chunk.bytes.count)
+            return true
+        }
+        return set(location, byteCount: chunk.bytes.count, ofChunk: chunk.index, of: record)
+    }
+
+    private func set(
+        _ location: JournalLocation, byteCount: Int, ofChunk index: UInt64, of record: RecordPosition
+    ) -> Bool {
+        let bytes = store.memory.bytes(of: record)
+        let shape = MessageRecord.shape(of: bytes)
+        guard index < UInt64(shape.chunkCount),
+            byteCount == MessageRecord.chunkBytes(Int(index), of: shape.bodyBytes)
+        else { return false }
+        var chunk = MessageRecord.chunk(Int(index), of: bytes, shape)
+        store.bodies.forgetChunk(chunk, byteCount: byteCount)
+        store.keep(bodyBytes: byteCount, in: location.segment)
+        chunk.location = location
+        MessageRecord.setChunk(Int(index), to: chunk, of: bytes, shape)
+        return true
+    }
+
+    private func applyStop(_ payload: UnsafeRawBufferPointer) -> Bool {
+        stop = stride(from: 0, to: payload.count, by: MessageName.byteCount).compactMap {
+            var reader = ByteReader(payload, at: $0)
+            return MessageName(from: &reader)
+        }
+        return stop.count * MessageName.byteCount == payload.count
+    }
+
+    private func applySettle(_ payload: UnsafeRawBufferPointer) -> Bool {
+        guard payload.count % MessageName.byteCount == 0 else { return false }
+        var reader = ByteReader(payload)
+        while reader.remaining > 0 {
+            guard let name = MessageName(from: &reader) else { return false }
+            end(name)
+        }
+        return true
+    }
+
+    private func end(_ name: MessageName) {
+        if let entry = messages(of: name.queue).end(name.sequence) { store.forget(entry) }
+    }
+
+    private func applyRanges(_ payload: UnsafeRawBufferPointer) -> Bool {
+        guard payload.count % 24 == 0 else { return false }
+        var reader = ByteReader(payload)
+        while reader.remaining > 0 {
+            guard let queue = reader.uint64(), let first = reader.uint64(), let last = reader.uint64(), first <= last,
+                last >> 62 == 0, queue >> 62 == 0
+            else { return false }
+            // Ends only messages that are known: the range's record was written after theirs.
+            for entry in messages(of: queue).end(first...last) { store.forget(entry) }
+        }
+        return true
+    }
+
+    private func applyBeginning(_ payload: UnsafeRawBufferPointer) -> Bool {
+        guard let queue = payload.firstNumber, queue >> 62 == 0 else { return false }
+        messages.removeValue(forKey: queue)?.removeRemaining { store.forget($0) }
+        return true
+    }
+
+    private func applyTopology(_ payload: UnsafeRawBufferPointer) -> Bool {
+        guard let (index, change) = try? TopologyRecord.decode(payload), index >> 62 == 0 else {
+            unreadableChanges += 1
+            return false
+        }
+        #if PLANTED_FAULTS
+            if node.plantedFault == .unreadableFirstIndex, index == 0 { unreadableChanges += 1 }
+        #endif
+        let newest = node.topology.index
+        _ = node.apply(change, index: index)
+        node.topology.move(to: max(newest, index))
+        return true
+    }
+
+    // MARK: After the last record
+
+    /// Puts the messages into their queues. Messages without a queue are discarded.
+    private func finish() {
+        node.policyRollout.finish(in: node)
+        node.joinQuorumQueues()
+        for (id, messages) in messages.sorted(by: { $0.key < $1.key }) {
+            // New queues must get higher ids than all in the journal.
+            node.topology.move(to: max(node.topology.index, id))
+            let (restored, discarded, unreadable) = store.restore(messages, to: node.queue(id: id))
+            summary.messages += restored
+            summary.discarded += discarded
+            summary.unreadable += unreadable
+        }
+        summary.queues = node.topology.queues.count
+        node.statistics.forgetRecovery()
+    }
+
+    /// A member of a cluster restores its messages when its metadata has caught up with the others'. Until then they
+    /// wait and are not in the summary.
+    private func restart(_ cluster: ClusterMember) {
+        cluster.recovered = messages
+        let stored = node.storedGroups.remove(RaftRecord.metadata)
+        do throws(GroupUnreadable) {
+            // A vote may be in the damaged part. Without it the member could vote twice in a term (Raft figure 2).
+            if node.storedGroups.isSalvaged { throw GroupUnreadable("a part of it may be gone") }
+            node.storedGroups.isSalvaged = stored.areOthersLost
+            try cluster.metadata.restart(stored)
+        } catch {
+            cluster.metadata.lose(areOthersLost: node.storedGroups.isSalvaged)
+        }
+        // The loss may also be from an earlier start, after which the others never replaced the member.
+        if cluster.metadata.replica.isLost { summary.lostMetadata = 1 }
+        if node.storedGroups.isSalvaged {
+            cluster.metadata.hasLostData = true
+            cluster.metadata.catchUp()
+        }
+        summary.queues = node.topology.queues.count
+        node.statistics.forgetRecovery()
+    }
+}
+
+extension MessageStore {
+    /// Puts a queue's messages from the journal into it, or discards them without a durable queue. Returns how many
+    /// there were.
+    func restore(
+        _ messages: RecoveredMessages, to queue: Queue?
+    ) -> (restored: Int, discarded: Int, unreadable: Int) {
+        let stored = queue?.isDurable == true ? queue?.storedOrNew() : nil
+        var (restored, discarded, unreadable) = (0, 0, 0)
+        // The metadata is up to date here. If another node leads the queue, this one has a mirror's copy.
+        let isCopy = queue?.isLocal == false
+        messages.removeRemaining { entry in
+            guard isWhole(entry) else {
+                unreadable += 1
+                return forget(entry)
+            }
+            guard let stored else {
+                discarded += 1
+                return forget(entry)
+            }
+            if isCopy { stored.restoreCopy(entry) } else { stored.restore(entry) }
+            restored += 1
+        }
+        stored?.restored(lastArrival: messages.lastArrival, deliveredUpTo: messages.deliveredUpTo)
+        return (restored, discarded, unreadable)
+    }
+
+    /// Whether every part of a message is there.
+    private func isWhole(_ entry: QueueEntry) -> Bool {
+        guard entry.isChunked else { return true }
+        let bytes = memory.bytes(of: entry.record)
+        let shape = MessageRecord.shape(of: bytes)
+        return (0..<shape.chunkCount).allSatisfy { MessageRecord.chunk($0, of: bytes, shape).location != .none }
+    }
+}

@@ -1,0 +1,91 @@
+internal import WarrenBasics
+internal import WarrenJournal
+
+/// Journals the durable topology of a single node. A cluster keeps its topology in a Raft group instead.
+///
+/// Each change is a record. Before a segment with such records is removed, the whole topology is written again.
+final class TopologyJournal {
+    /// The topology while it is written again.
+    private struct Rewrite {
+        /// The segment in which it begins.
+        let floor: UInt64
+        /// What is still to be written.
+        var changes: ArraySlice<IndexedChange>
+        var bytes = 0
+    }
+
+    /// Unowned: the store outlives its parts.
+    private unowned(unsafe) let store: MessageStore
+    /// The oldest segment that the topology needs.
+    private(set) var floor: UInt64 = 0
+    /// Bytes that writing it again took the last time.
+    private(set) var byteCount = 0
+    private var rewrite: Rewrite?
+    /// The journal's position behind the last record.
+    private var written = JournalPosition.zero
+
+    init(_ store: MessageStore) { self.store = store }
+
+    /// Whether the disk has all changes so far.
+    var isDurable: Bool { written <= store.journal.durable }
+    var isRewriting: Bool { rewrite != nil }
+
+    /// A start has read the journal, whose first segment is this one.
+    func recovered(from segment: UInt64) { floor = segment }
+
+    func journal(_ change: TopologyChange, index: UInt64) {
+        // The change may need or remove what is still to be written: write that first.
+        continueRewrite(atMost: .max)
+        write(change, index: index)
+    }
+
+    /// Journals which durable exchanges were deleted, also those that lost their last binding: a replay might not
+    /// delete them. Returns whether there were any.
+    func journalCascade() -> Bool {
+        var hasAny = false
+        // order-free: a change concerns one of them
+        for host in store.node.topology.virtualHosts.values where !host.gone.isEmpty {
+            let gone = host.gone
+            host.gone = []
+            guard store.journal.keepsBytes else { continue }
+            for name in gone where host.exchanges[name] == nil {
+                let change = TopologyChange.deleteExchange(virtualHost: host.name, name: name, ifUnused: false)
+                journal(change, index: store.node.topology.index)
+                hasAny = true
+            }
+        }
+        return hasAny
+    }
+
+    /// Journals the whole topology again, in slices, so that the segments with its old records can be removed.
+    func beginRewrite() {
+        guard rewrite == nil else { return }
+        rewrite = Rewrite(floor: store.journal.segment, changes: store.node.durableTopology[...])
+        store.node.later(.control { [self] in continueRewrite(atMost: $0.slice(Limits.listedPerSlice)) })
+        store.node.wakeUnlessTicking()
+    }
+
+    /// Journals the next changes; returns whether those were the last.
+    @discardableResult
+    private func continueRewrite(atMost count: Int) -> Bool {
+        guard var rest = rewrite.take() else { return true }
+        for (index, change) in rest.changes.prefix(count) { rest.bytes += write(change, index: index) }
+        rest.changes = rest.changes.dropFirst(count)
+        guard rest.changes.isEmpty else {
+            rewrite = rest
+            return false
+        }
+        (floor, byteCount) = (rest.floor, rest.bytes)
+        return true
+    }
+
+    /// Returns how many bytes the change takes.
+    @discardableResult
+    private func write(_ change: TopologyChange, index: UInt64) -> Int {
+        let bytes = TopologyRecord.encode(change, index: index)
+        var writer = store.append(.topology, byteCount: bytes.count)
+        bytes.withUnsafeBytes { writer.write($0) }
+        written = store.journal.appended
+        return bytes.count
+    }
+}

@@ -1,0 +1,76 @@
+internal import WarrenAMQP
+
+/// The settings of a declared queue. Declaring it again must use the same ones (AMQP 0-9-1, `queue.declare`).
+struct QueueDefinition: Hashable, Sendable {
+    /// Survives a restart of the broker.
+    var isDurable: Bool
+    /// Deleted when its last consumer is gone.
+    var isAutoDelete: Bool
+    /// The only connection that may use the queue; the queue is deleted with it.
+    var exclusiveOwner: ConnectionID?
+    /// In a cluster, the home node of the contents, set by the node that proposes the declaration. Declaring the queue
+    /// again compares it only if the queue is exclusive.
+    var home: QueueHome?
+    /// The nodes of a quorum queue's first members, ascending, set by the node that proposes it. Not compared.
+    var members: [UInt32] = []
+    /// The first mirrors, set by the node that proposes it. All are in sync, because the queue is empty. Not compared.
+    var mirrors: [QueueHome] = []
+    /// Optional arguments, as declared.
+    var arguments: FieldTable
+
+    /// Whether it is replicated by Raft.
+    var isQuorum: Bool { arguments[QueueArguments.type]?.text == QuorumSettings.type }
+
+    /// The highest priority that the queue tells apart; 0 if it has no priorities.
+    var maxPriority: UInt8 { UInt8(clamping: arguments[QueueArguments.maxPriority]?.integer ?? 0) }
+    /// Whether only one consumer at a time gets deliveries (RabbitMQ, "Consumers": single active consumer).
+    var hasSingleActiveConsumer: Bool { arguments[QueueArguments.singleActiveConsumer] == .boolean(true) }
+
+    /// A plain queue unless told otherwise.
+    init(
+        isDurable: Bool = false, isAutoDelete: Bool = false, exclusiveOwner: ConnectionID? = nil,
+        arguments: FieldTable = FieldTable()
+    ) {
+        self.isDurable = isDurable
+        self.isAutoDelete = isAutoDelete
+        self.exclusiveOwner = exclusiveOwner
+        self.arguments = arguments
+    }
+}
+
+/// The settings of a declared exchange.
+struct ExchangeDefinition: Hashable, Sendable {
+    /// How it routes.
+    var kind: ExchangeKind
+    /// Survives a restart of the broker.
+    var isDurable: Bool
+    /// Deleted when its last binding is gone.
+    var isAutoDelete: Bool
+    /// Takes messages from other exchanges only.
+    var isInternal: Bool
+    /// Optional arguments, as declared.
+    var arguments: FieldTable
+
+    /// A plain exchange of the given kind unless told otherwise.
+    init(
+        kind: ExchangeKind, isDurable: Bool = false, isAutoDelete: Bool = false, isInternal: Bool = false,
+        arguments: FieldTable = FieldTable()
+    ) {
+        self.kind = kind
+        self.isDurable = isDurable
+        self.isAutoDelete = isAutoDelete
+        self.isInternal = isInternal
+        self.arguments = arguments
+    }
+}
+
+/// Names one connection to a node for as long as the node runs. Never used twice.
+package struct ConnectionID: Hashable, Comparable, Sendable {
+    /// Counts from 1 in the order in which connections were accepted.
+    package let rawValue: UInt64
+
+    init(_ rawValue: UInt64) { self.rawValue = rawValue }
+
+    /// Older connections are smaller.
+    package static func < (left: ConnectionID, right: ConnectionID) -> Bool { left.rawValue < right.rawValue }
+}

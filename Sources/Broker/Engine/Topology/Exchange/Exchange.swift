@@ -1,0 +1,84 @@
+internal import WarrenAMQP
+internal import WarrenManagementModel
+
+/// An exchange with its bindings.
+///
+/// Bindings are numbered in the order in which they were made. `index` finds the numbers of matching bindings, and
+/// `byNumber` the bindings. So adding and removing a binding needs no search through the others.
+final class Exchange {
+    let name: String
+    let settings: ExchangeDefinition
+    private let index: BindingIndex
+    private var lastNumber: UInt64 = 0
+    /// By number.
+    private var byNumber: [UInt64: Binding] = [:]
+    private var numbers: [Binding: UInt64] = [:]
+    /// Numbers of all bindings, ascending.
+    private var order: [UInt64] = []
+    private var hadBinding = false
+    private var policyChoice = PolicyChoice()
+
+    @exclusivity(unchecked) var counters = ExchangeCounters()
+    var samples = CounterSamples(ExchangeCounters())
+
+    init(name: String, settings: ExchangeDefinition) {
+        self.name = name
+        self.settings = settings
+        index = BindingIndex(settings.kind)
+    }
+
+    /// Whether an auto-delete exchange has lost its last binding.
+    var isAbandoned: Bool { settings.isAutoDelete && hadBinding && numbers.isEmpty }
+    /// Whether every virtual host has it from the beginning.
+    var isSystem: Bool { name.isEmpty || name.hasPrefix("amq.") }
+    var bindingCount: Int { numbers.count }
+    /// All bindings, oldest first.
+    var bindings: [Binding] { order.compactMap { byNumber[$0] } }
+    /// Which of its vhost's policies counts for it; nil without any.
+    func policy(of policies: Policies) -> Policy? { policyChoice.current(in: policies, for: name, .exchange) }
+
+    /// The exchange for messages that match no binding (RabbitMQ, "Alternate Exchanges"): from the arguments, or else
+    /// from the policy. The default exchange has none, also where a policy matches it.
+    func alternate(under policies: Policies) -> String? {
+        guard !name.isEmpty else { return nil }
+        let argument = ExchangeArguments.alternate
+        return (settings.arguments[argument] ?? policy(of: policies)?.definition[argument])?.text
+    }
+
+    /// Adds a binding, unless an identical one exists (AMQP 0-9-1, `queue.bind`: "ignore duplicate bindings"). Returns
+    /// whether it is new.
+    func bind(_ binding: Binding) -> Bool {
+        guard numbers[binding] == nil else { return false }
+        lastNumber += 1
+        numbers[binding] = lastNumber
+        byNumber[lastNumber] = binding
+        order.append(lastNumber)
+        index.insert(lastNumber, binding)
+        hadBinding = true
+        return true
+    }
+
+    /// Whether an identical binding exists.
+    func has(_ binding: Binding) -> Bool { numbers[binding] != nil }
+
+    /// Removes a binding; returns whether it was there.
+    func unbind(_ binding: Binding) -> Bool {
+        guard let number = numbers.removeValue(forKey: binding) else { return false }
+        byNumber[number] = nil
+        order.remove(ascending: number)
+        index.remove(number, binding)
+        return true
+    }
+
+    /// The destinations of the bindings that match a message, oldest binding first.
+    func destinations(_ routingKey: UnsafeRawBufferPointer, headers: FieldTable?) -> [Destination] {
+        let matching =
+            switch index {
+            case .direct(let index): index.match(routingKey)
+            case .fanout: order
+            case .topic(let trie): trie.match(routingKey)
+            case .headers(let index): index.match(headers ?? FieldTable())
+            }
+        return matching.compactMap { byNumber[$0]?.destination }
+    }
+}

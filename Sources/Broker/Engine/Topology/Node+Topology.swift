@@ -1,0 +1,217 @@
+internal import WarrenAMQP
+
+/// Applying topology changes: the only code that alters exchanges, queues and bindings.
+extension Node {
+    /// Applies a change. A queue that it declares gets the index as its id.
+    func apply(_ change: TopologyChange, index: UInt64) -> Answer {
+        topology.move(to: index)
+        do throws(ProtocolException) {
+            switch change {
+            case .declareVirtualHost(let name):
+                topology.addVirtualHost(named: name, permittingGuest: true)
+                return .done
+            case .deleteVirtualHost(let name):
+                return try deleteVirtualHost(virtualHost(name))
+            case .declareExchange(let host, let name, let settings):
+                return try declareExchange(in: virtualHost(host), name, settings)
+            case .deleteExchange(let host, let name, let ifUnused):
+                return try deleteExchange(in: virtualHost(host), name, ifUnused: ifUnused)
+            case .declareQueue(let host, let name, let settings):
+                return try declareQueue(in: virtualHost(host), name, settings)
+            case .deleteQueue(let host, let name, let id):
+                return try deleteQueue(in: virtualHost(host), name, id: id)
+            case .bind(let host, let exchange, let binding):
+                return try bind(in: virtualHost(host), exchange, binding)
+            case .unbind(let host, let exchange, let binding):
+                return try unbind(in: virtualHost(host), exchange, binding)
+            case .setPolicy(let host, let policy):
+                try virtualHost(host).policies.reportDoubt = { [configuration] exchange, cause in
+                    let object = "exchange '\(exchange)' in vhost '\(host)'"
+                    configuration.report(.policyInDoubt(object, cause: cause), configuration.name)
+                }
+                if try virtualHost(host).policies.set(policy) { policyRollout.restart(in: self) }
+                return .done
+            case .clearPolicy(let host, let name):
+                // Clearing a missing policy succeeds: the endpoint has checked before that it exists.
+                if try virtualHost(host).policies.clear(name) { policyRollout.restart(in: self) }
+                return .done
+            case .importing(let id, let isOver):
+                policyRollout.importing(id, isOver: isOver, now: now)
+                return .done
+            case .setSetting(let setting): return try set(setting)
+            case .clearSetting(let id): return try clear(id)
+            }
+        } catch {
+            return .failed(error)
+        }
+    }
+
+    func virtualHost(_ name: String) throws(ProtocolException) -> VirtualHost {
+        guard let host = topology.virtualHosts[name] else {
+            throw ProtocolException(.notAllowed, "vhost \(name) not found")
+        }
+        return host
+    }
+
+    /// Removes the name and closes its connections at once. The queues are deleted in slices.
+    private func deleteVirtualHost(_ host: VirtualHost) throws(ProtocolException) -> Answer {
+        topology.remove(host)
+        statistics.virtualHostDeleted(routed: host.routed)
+        for connection in sortedConnections where connection.virtualHost === host && connection.phase == .open {
+            connection.fail(ProtocolException(.connectionForced, "vhost '\(host.name)' is deleted"))
+            noteDirty(connection)
+        }
+        var names = host.queuesByName.sortedNames
+        later(
+            .control { node in
+                for _ in 0..<node.slice(Limits.listedPerSlice) {
+                    guard let name = names.popLast() else { return true }
+                    guard let queue = host.queuesByName[name] else { continue }
+                    host.removeQueue(name)
+                    _ = node.retire(queue)
+                }
+                return false
+            })
+        return .done
+    }
+
+    private func declareExchange(
+        in host: VirtualHost, _ name: String, _ settings: ExchangeDefinition
+    ) throws(ProtocolException) -> Answer {
+        if let known = host.exchanges[name] {
+            try checkEquivalent(known, settings, host)
+            return .done
+        }
+        host.add(Exchange(name: name, settings: settings))
+        topology.invalidateRoutes()
+        return .done
+    }
+
+    private func checkEquivalent(
+        _ exchange: Exchange, _ settings: ExchangeDefinition, _ host: VirtualHost
+    ) throws(ProtocolException) {
+        func differs(_ argument: String, _ received: String, _ current: String) -> ProtocolException {
+            .inequivalent(
+                argument, "exchange", exchange.name, host.name, received: "'\(received)'", current: "'\(current)'")
+        }
+        let current = exchange.settings
+        if settings.kind != current.kind { throw differs("type", settings.kind.rawValue, current.kind.rawValue) }
+        for (argument, received, known) in [
+            ("durable", settings.isDurable, current.isDurable),
+            ("auto_delete", settings.isAutoDelete, current.isAutoDelete),
+            ("internal", settings.isInternal, current.isInternal),
+        ] where received != known {
+            throw differs(argument, "\(received)", "\(known)")
+        }
+        try checkEquivalent(
+            ExchangeArguments.compared, "exchange", exchange.name, host, settings.arguments, current.arguments)
+    }
+
+    /// Compares optional arguments as RabbitMQ does (`rabbit_misc:assert_args_equivalence`).
+    private func checkEquivalent(
+        _ names: [String], _ kind: String, _ name: String, _ host: VirtualHost, _ received: FieldTable,
+        _ current: FieldTable
+    ) throws(ProtocolException) {
+        for argument in names {
+            let (new, old) = (received[argument], current[argument])
+            let texts: (String, String)
+            switch (new, old) {
+            case (nil, nil): continue
+            case (let new?, let old?):
+                if new.isSameArgument(as: old) { continue }
+                texts = ("'\(new.plainText)'", "'\(old.plainText)'")
+            default: texts = (describe(new), describe(old))
+            }
+            throw .inequivalent(argument, kind, name, host.name, received: texts.0, current: texts.1)
+        }
+    }
+
+    private func describe(_ value: FieldValue?) -> String {
+        value.map { "the value '\($0.plainText)' of type '\($0.erlangType)'" } ?? "none"
+    }
+
+    private func deleteExchange(
+        in host: VirtualHost, _ name: String, ifUnused: Bool
+    ) throws(ProtocolException) -> Answer {
+        // Deleting what does not exist succeeds (RabbitMQ, "Specification": exchange.delete is idempotent).
+        guard let exchange = host.exchanges[name] else { return .done }
+        if ifUnused, exchange.bindingCount > 0 {
+            throw ProtocolException(.preconditionFailed, "exchange '\(name)' in vhost '\(host.name)' in use")
+        }
+        host.removeExchange(exchange)
+        topology.invalidateRoutes()
+        return .done
+    }
+
+    private func declareQueue(
+        in host: VirtualHost, _ name: String, _ settings: QueueDefinition
+    ) throws(ProtocolException) -> Answer {
+        if let known = host.queuesByName[name] {
+            try checkEquivalent(known, settings)
+            known.classic?.touch()
+            return .declared(queue: name, messages: known.stored?.readyCount ?? 0, consumers: known.consumers.count)
+        }
+        let queue = Queue(id: topology.index, name: name, virtualHost: host, settings: settings, node: self)
+        host.add(queue)
+        topology.invalidateRoutes()
+        register(queue)
+        queue.applyPolicy()
+        beginMirrors(of: queue)
+        return .declared(queue: name, messages: 0, consumers: 0)
+    }
+
+    func checkEquivalent(_ queue: Queue, _ settings: QueueDefinition) throws(ProtocolException) {
+        let host = queue.virtualHost
+        let current = queue.settings
+        func differs(_ argument: String, _ received: String, _ current: String) -> ProtocolException {
+            .inequivalent(argument, "queue", queue.name, host.name, received: received, current: current)
+        }
+        if current.exclusiveOwner != settings.exclusiveOwner
+            || (current.exclusiveOwner != nil && current.home != settings.home)
+        {
+            // Connection ids are unique only within a node, so the home is compared too.
+            throw .locked(queue.name, host.name)
+        }
+        if settings.isDurable != current.isDurable {
+            throw differs("durable", "'\(settings.isDurable)'", "'\(current.isDurable)'")
+        }
+        if settings.isAutoDelete != current.isAutoDelete {
+            throw differs("auto_delete", "'\(settings.isAutoDelete)'", "'\(current.isAutoDelete)'")
+        }
+        try checkEquivalent(
+            QueueArguments.compared(isQuorum: current.isQuorum), "queue", queue.name, host, settings.arguments,
+            current.arguments)
+    }
+
+    private func deleteQueue(
+        in host: VirtualHost, _ name: String, id: UInt64
+    ) throws(ProtocolException) -> Answer {
+        guard let queue = host.queuesByName[name], queue.id == id else { return .removed(messages: 0) }
+        host.removeQueue(name)
+        topology.invalidateRoutes()
+        return .removed(messages: retire(queue))
+    }
+
+    private func bind(
+        in host: VirtualHost, _ exchange: String, _ binding: Binding
+    ) throws(ProtocolException) -> Answer {
+        guard let source = host.exchanges[exchange] else { throw .noExchange(exchange, host.name) }
+        switch binding.destination {
+        case .queue(let name): if host.queuesByName[name] == nil { throw .noQueue(name, host.name) }
+        case .exchange(let name): if host.exchanges[name] == nil { throw .noExchange(name, host.name) }
+        }
+        if host.bind(source, binding) { topology.invalidateRoutes() }
+        return .done
+    }
+
+    private func unbind(
+        in host: VirtualHost, _ exchange: String, _ binding: Binding
+    ) throws(ProtocolException) -> Answer {
+        // A deleted exchange has lost its bindings already.
+        if let source = host.exchanges[exchange] {
+            host.unbind(source, binding)
+            topology.invalidateRoutes()
+        }
+        return .done
+    }
+}

@@ -1,0 +1,153 @@
+internal import WarrenAMQP
+internal import WarrenManagementModel
+internal import WarrenPattern
+
+/// Settings for all queues or exchanges of a vhost whose names match a pattern (RabbitMQ, "Policies").
+struct Policy: Hashable, Sendable {
+    /// The objects that a policy applies to.
+    enum Target: String, Hashable, Sendable, CaseIterable {
+        case queues, exchanges, all
+        // Since RabbitMQ 3.13. Warren has no streams: a policy for them is kept, and applies to nothing.
+        case classicQueues = "classic_queues"
+        case quorumQueues = "quorum_queues"
+        case streams
+    }
+
+    /// Unique in its vhost.
+    @ExactName var name: String
+    /// The pattern that names must match, in PCRE syntax. It is checked when the policy is set.
+    @ExactName var pattern: String
+    var appliesTo = Target.all
+    /// Of several policies that match, only the one of the highest priority counts.
+    var priority: Int64 = 0
+    /// The settings, in the order of their names.
+    var definition = FieldTable()
+    /// The operator policy that is merged into this one. The name is empty if a queue has only an operator policy.
+    var operatorName: String?
+    /// Why another policy may be the right one: its pattern gave no answer. The name is empty if no policy is left.
+    var doubt: String?
+
+    var rank: PolicyRank { PolicyRank(name: name, priority: Int(priority)) }
+
+    /// The settings that end messages or queues without a request.
+    private static let dropping = ["message-ttl", "expires", "delivery-limit"]
+    /// The groups of settings that keep messages. The first setting of a group turns the group on.
+    private static let keeping = [
+        ["ha-mode", "ha-params", "ha-sync-mode"], ["alternate-exchange"],
+        ["dead-letter-exchange", "dead-letter-routing-key", "dead-letter-strategy"],
+    ]
+
+    /// This policy where others of a higher priority may be the right ones. It loses the settings that drop messages,
+    /// and gets those that keep messages from the others, unless it has its own.
+    func doubted(by others: [Policy]) -> Policy {
+        var pairs = definition.pairs.filter { !Self.dropping.contains($0.name) }
+        for group in Self.keeping where definition[group[0]] == nil {
+            guard let other = others.first(where: { $0.definition[group[0]] != nil }) else { continue }
+            pairs.removeAll { group.contains($0.name) }
+            pairs += other.definition.pairs.filter { group.contains($0.name) }
+        }
+        var policy = self
+        policy.definition = FieldTable(pairs.sorted { $0.name < $1.name })
+        return policy
+    }
+
+    /// A queue's own policy, if it has one, with this operator policy merged into it.
+    func limiting(_ own: Policy?) -> Policy {
+        var merged = own ?? Policy(name: "", pattern: pattern)
+        let lower = definition.pairs.filter { pair in
+            OperatorPolicy.overrides(
+                pair.name, own: merged.definition[pair.name]?.integer.map(Int.init(clamping:)),
+                with: pair.value.integer.map(Int.init(clamping:)))
+        }
+        let others = merged.definition.pairs.filter { pair in !lower.contains { $0.name == pair.name } }
+        merged.definition = FieldTable((lower + others).sorted { $0.name < $1.name })
+        merged.operatorName = name.isEmpty ? nil : name
+        return merged
+    }
+
+}
+
+/// The policies of a vhost, and which of them counts for a name.
+struct Policies {
+    /// Counts changes: a cached `PolicyChoice` is valid for one version.
+    private(set) var version: UInt64 = 0
+    /// By name.
+    private(set) var sorted: [Policy] = []
+    /// Logs the ``Policy/doubt`` of an exchange, which looks its policy up only when it needs one.
+    var reportDoubt: (_ exchange: String, _ cause: String) -> Void = { _, _ in }
+    private var ranking = PolicyRanking<Policy>(.rabbitMQ3)
+    private var operatorRanking = PolicyRanking<Policy>(.rabbitMQ3)
+
+    subscript(name: String) -> Policy? { sorted.first { $0.name === name } }
+
+    /// Sets a policy, in place of one of the same name; returns whether that changes anything.
+    mutating func set(_ policy: Policy) -> Bool {
+        guard self[policy.name] != policy else { return false }
+        _ = clear(policy.name)
+        sorted.append(policy)
+        sorted.sort { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) }
+        ranking.insert(policy, as: PolicyInfo(policy, in: ""))
+        version += 1
+        return true
+    }
+
+    /// Removes a policy; returns whether there was one.
+    mutating func clear(_ name: String) -> Bool {
+        guard let place = sorted.firstIndex(where: { $0.name === name }) else { return false }
+        sorted.remove(at: place)
+        ranking.remove(name)
+        version += 1
+        return true
+    }
+
+    /// Sets an operator policy, or removes it for nil; returns whether that changes anything.
+    mutating func setOperator(_ policy: Policy?, named name: String) -> Bool {
+        guard operatorRanking[name] != policy else { return false }
+        operatorRanking.remove(name)
+        if let policy { operatorRanking.insert(policy, as: PolicyInfo(policy, in: "")) }
+        version += 1
+        return true
+    }
+
+    /// The policy that counts for an object, for a queue merged with its operator policy; nil without any. `steps` is
+    /// the work of matching.
+    ///
+    /// A policy whose pattern gives no answer is passed over, as in RabbitMQ, and leaves a ``Policy/doubt``. All nodes
+    /// decide alike: the limit of matching counts steps, and the nodes are in one process with one release of PCRE2.
+    func effective(for name: String, _ subject: PolicySubject) -> (policy: Policy?, steps: Int) {
+        var steps = 0
+        var doubt: String?
+        func first(of ranking: PolicyRanking<Policy>) -> Policy? {
+            // Operator policies have a budget of their own, which other policies cannot use up.
+            var budget = Pattern.Budget(steps: Limits.policyStepsPerName)
+            let (winner, undecided) = ranking.choose(for: name, subject, budget: &budget)
+            steps += ranking.count + budget.spent
+            guard let (policy, cause) = undecided.first else { return winner }
+            doubt = doubt ?? "policy '\(policy.name)': \(cause)"
+            return (winner ?? Policy(name: "", pattern: "")).doubted(by: undecided.map(\.policy))
+        }
+        var policy = first(of: ranking)
+        if subject != .exchange, let limit = first(of: operatorRanking) { policy = limit.limiting(policy) }
+        policy?.doubt = doubt
+        return (policy, steps)
+    }
+}
+
+/// The policy of one object, cached until policies change.
+struct PolicyChoice {
+    /// The last result, and the version of the policies that it is valid for.
+    private var found: (version: UInt64, policy: Policy?)?
+    /// The steps of matching that the last result took.
+    private(set) var steps = 0
+
+    func isCurrent(in policies: Policies) -> Bool { found?.version == policies.version }
+
+    /// The policy that counts now.
+    mutating func current(in policies: Policies, for name: String, _ subject: PolicySubject) -> Policy? {
+        if let found, found.version == policies.version { return found.policy }
+        let (policy, steps) = policies.effective(for: name, subject)
+        (found, self.steps) = ((policies.version, policy), steps)
+        if subject == .exchange, let doubt = policy?.doubt { policies.reportDoubt(name, doubt) }
+        return policy
+    }
+}

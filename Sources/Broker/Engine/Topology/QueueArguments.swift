@@ -1,0 +1,93 @@
+internal import WarrenAMQP
+
+/// The optional arguments of `queue.declare` (RabbitMQ, "Queues": optional arguments). Unknown arguments are kept and
+/// shown but change nothing, as in RabbitMQ.
+enum QueueArguments {
+    static let type = "x-queue-type"
+    static let maxPriority = "x-max-priority"
+    static let singleActiveConsumer = "x-single-active-consumer"
+    /// Hints about memory and files. They change nothing: every queue here moves its backlog to the disk by itself.
+    private static let mode = "x-queue-mode"
+    private static let version = "x-queue-version"
+    private static let inMemory = ["x-max-in-memory-length", "x-max-in-memory-bytes"]
+
+    private static let lengths = ["x-max-length", "x-max-length-bytes"]
+    private static let deadLetters = [DeadLetterTarget.exchangeArgument, DeadLetterTarget.routingKeyArgument]
+    private static let ofClassicQueues = [maxPriority, mode, version, "x-queue-master-locator"]
+    private static let ofQuorumQueues =
+        [QuorumSettings.groupSize, QuorumSettings.deliveryLimit, QuorumSettings.deadLetterStrategy] + inMemory
+    private static let ofStreams = ["x-max-age", "x-stream-max-segment-size-bytes", "x-initial-cluster-size"]
+
+    /// Arguments that must be the same when a queue is declared again, in the order in which RabbitMQ compares them.
+    static func compared(isQuorum: Bool) -> [String] { isQuorum ? comparedOfQuorumQueues : comparedOfClassicQueues }
+
+    private static let comparedOfClassicQueues: [String] = [
+        ["x-expires", "x-message-ttl"], deadLetters, lengths,
+        [maxPriority, "x-overflow", mode, version, singleActiveConsumer, type],
+    ].flatMap { $0 }
+    private static let comparedOfQuorumQueues: [String] = [
+        deadLetters, [QuorumSettings.deadLetterStrategy, "x-expires"], lengths, inMemory,
+        ["x-overflow", singleActiveConsumer, type, QuorumSettings.groupSize, QuorumSettings.deliveryLimit],
+        ["x-message-ttl", QuorumSettings.leaderLocator],
+    ].flatMap { $0 }
+
+    /// Throws for a new queue that RabbitMQ refuses, and for a stream.
+    static func check(_ definition: QueueDefinition, queue: String, virtualHost: String) throws(ProtocolException) {
+        let isQuorum = definition.isQuorum
+        // The arguments of other types are refused by their names, after the values of all others have been checked.
+        let foreign = (isQuorum ? ofClassicQueues : ofQuorumQueues) + ofStreams
+        let own = FieldTable(definition.arguments.pairs.filter { !foreign.contains($0.name) })
+        let reader = ArgumentReader(own, queue: queue, virtualHost: virtualHost)
+        _ = try DeadLetterTarget(definition.arguments, queue: queue, virtualHost: virtualHost)
+        try checkType(reader)
+        _ = try QueueLimits(definition.arguments, queue: queue, virtualHost: virtualHost)
+        for name in inMemory { _ = try reader.count(name) }
+        if let highest = try reader.count(maxPriority), highest > UInt8.max {
+            throw reader.invalid(maxPriority, "{max_value_exceeded,\(highest)}")
+        }
+        if let name = try reader.text(mode), name != "default", name != "lazy" {
+            throw reader.invalid(mode, "\"unsupported queue mode '\(name)'\"")
+        }
+        if let number = try reader.count(version), number != 1, number != 2 {
+            throw reader.invalid(version, "\"unsupported queue version '\(number)'\"")
+        }
+        _ = try reader.boolean(singleActiveConsumer)
+        if isQuorum { try QuorumSettings.check(reader) }
+        try ArgumentReader(definition.arguments, queue: queue, virtualHost: virtualHost).refuse(
+            foreign, isQuorum: isQuorum)
+        if isQuorum { try QuorumSettings.check(definition, queue: queue, virtualHost: virtualHost) }
+    }
+
+    private static func checkType(_ reader: ArgumentReader) throws(ProtocolException) {
+        switch try reader.text(type) {
+        case nil, "classic", QuorumSettings.type: break
+        case "stream":
+            throw .notImplemented(
+                "queue type 'stream' is not implemented: Warren has no streams. Use a quorum queue, or RabbitMQ")
+        case let other?: throw reader.invalid(type, "\"unsupported queue type '\(other)'\"")
+        }
+    }
+}
+
+/// The optional arguments of `basic.consume`.
+enum ConsumerArguments {
+    static let priority = "x-priority"
+    static let cancelOnFailover = "x-cancel-on-ha-failover"
+
+    /// Throws for arguments that RabbitMQ refuses.
+    static func check(_ arguments: FieldTable, of queue: Queue) throws(ProtocolException) {
+        let reader = ArgumentReader(arguments, queue: queue.name, virtualHost: queue.virtualHost.name)
+        let isQuorum = queue.quorum != nil
+        try reader.refuse(["x-stream-offset"] + (isQuorum ? [cancelOnFailover] : []), isQuorum: isQuorum)
+        _ = try reader.integer(priority)
+        _ = try reader.boolean(cancelOnFailover)
+    }
+}
+
+/// The optional arguments of `exchange.declare` that mean something here.
+enum ExchangeArguments {
+    static let alternate = "alternate-exchange"
+
+    /// Arguments that must be the same when an exchange is declared again.
+    static let compared = [alternate]
+}

@@ -1,0 +1,191 @@
+internal import WarrenAMQP
+
+/// The queues for one exchange and routing key, valid for one version of the topology.
+final class Route {
+    /// The wire bytes that name the exchange and the routing key: two short strings, length octets included.
+    let key: [UInt8]
+    let virtualHost: VirtualHost
+    let exchange: Exchange
+    /// The queues; if `dependsOnHeaders`, a headers exchange on the way decides for each message instead.
+    let queues: [Queue]
+    let dependsOnHeaders: Bool
+    /// Whether one of the queues may refuse a message.
+    let mayRefuse: Bool
+    /// Whether one of the queues may be on another node, or there are `replies`.
+    let mayLeaveNode: Bool
+    /// Whether one of the queues may have mirrors.
+    let isMirrored: Bool
+    let version: UInt64
+    /// Whether another node has chosen the queues.
+    let isRelayed: Bool
+    let kind: PublishKind
+    /// The routing keys that are addresses of channels; see `DirectReplies.swift`.
+    let replies: [ReplyAddress]
+    /// The last connection whose user was found to be allowed to publish here.
+    @exclusivity(unchecked) var allowed: ConnectionID?
+
+    init(
+        key: [UInt8], virtualHost: VirtualHost, exchange: Exchange, queues: [Queue], dependsOnHeaders: Bool,
+        version: UInt64, isRelayed: Bool = false, kind: PublishKind = .ordinary, replies: [ReplyAddress] = []
+    ) {
+        self.key = key
+        self.virtualHost = virtualHost
+        self.exchange = exchange
+        self.queues = queues
+        self.dependsOnHeaders = dependsOnHeaders
+        mayRefuse = dependsOnHeaders || kind == .keptDeadLetter || queues.contains { $0.limits.rejectsPublishes }
+        mayLeaveNode = dependsOnHeaders || !replies.isEmpty || queues.contains { !$0.isLocal }
+        isMirrored = dependsOnHeaders || queues.contains { $0.mirrorLeader != nil }
+        self.version = version
+        self.isRelayed = isRelayed
+        self.kind = kind
+        self.replies = replies
+    }
+
+    /// Whether this is still the route for a key of its vhost.
+    @inline(__always)
+    func answers(_ bytes: UnsafeRawBufferPointer, version: UInt64) -> Bool {
+        guard self.version == version, key.count == bytes.count else { return false }
+        return key.withUnsafeBytes { known in
+            guard let left = known.baseAddress, let right = bytes.baseAddress else { return true }
+            return equal(left, right, known.count)
+        }
+    }
+}
+
+extension Route {
+    /// The queues for a message with this content header.
+    func queues(for header: UnsafeRawBufferPointer) -> [Queue] {
+        dependsOnHeaders ? queues(for: header, copies: []) : queues
+    }
+
+    /// The route of one message that has more routing keys; see `CopyHeader`.
+    func including(_ copies: [[UInt8]], header: [UInt8]) -> Route {
+        guard !copies.isEmpty else { return self }
+        var replies = replies
+        for case let address? in copies.map({ ReplyAddress(key: $0, of: exchange) }) where !replies.contains(address) {
+            replies.append(address)
+        }
+        return Route(
+            key: key, virtualHost: virtualHost, exchange: exchange,
+            queues: header.withUnsafeBytes { queues(for: $0, copies: copies) }, dependsOnHeaders: false,
+            version: version, replies: replies)
+    }
+
+    /// The same route for a message whose replies have been delivered.
+    var withoutReplies: Route {
+        guard !replies.isEmpty else { return self }
+        return Route(
+            key: key, virtualHost: virtualHost, exchange: exchange, queues: queues, dependsOnHeaders: dependsOnHeaders,
+            version: version)
+    }
+
+    private func queues(for header: UnsafeRawBufferPointer, copies: [[UInt8]]) -> [Queue] {
+        key.withUnsafeBytes { key in
+            guard let publish = PublishMethod(key: key) else { return [] }
+            return virtualHost.route(from: exchange, publish.routingKey, copies: copies) {
+                guard let pairs = (try? ContentHeaderScan(payload: header))?.headers else { return nil }
+                var reader = WireReader(pairs)
+                return try? FieldTable(decodingPairs: &reader)
+            }.queues
+        }
+    }
+}
+
+/// Finds routes by exchange and routing key, and caches recent ones, each valid for one version of the topology.
+/// Publishing to a known pair compares bytes and touches no dictionary. Two keys with the same hash have two slots, so
+/// that they do not evict each other with every message.
+struct Router {
+    static let slots = 4096
+    /// References to queues in all cached routes above which the cache starts anew.
+    static let maxReferences = 1_000_000
+    /// Longer lists of queues are shared by all routes that lead to the same queues: publishers with routing keys of
+    /// their own would fill the memory with them.
+    static let maxOwnList = 1024
+
+    private var recent = [Route?](repeating: nil, count: Router.slots)
+    private var sharedLists: [[Queue]] = []
+    private var references = 0
+    private var version: UInt64 = 0
+
+    /// The route for `key` (see `Route.key`), whose parts are `exchange` and `routingKey`; nil without the exchange.
+    mutating func route(
+        key: UnsafeRawBufferPointer, exchange: UnsafeRawBufferPointer, routingKey: UnsafeRawBufferPointer,
+        in virtualHost: VirtualHost, node: Node
+    ) -> Route? {
+        let slot = Router.slot(of: key) & ~1
+        if let known = recent[slot], known.virtualHost === virtualHost,
+            known.answers(key, version: node.topology.version)
+        {
+            return known
+        }
+        if let known = recent[slot | 1], known.virtualHost === virtualHost,
+            known.answers(key, version: node.topology.version)
+        {
+            return known
+        }
+        guard let found = virtualHost.exchanges[String(decoding: exchange, as: UTF8.self)] else { return nil }
+        if version != node.topology.version {
+            version = node.topology.version
+            // Old routes keep deleted queues in memory.
+            if references > Self.slots { startAnew() }
+        }
+        let (queues, usedHeaders) = virtualHost.route(from: found, routingKey) { nil }
+        let route = Route(
+            key: Array(key), virtualHost: virtualHost, exchange: found, queues: counted(queues),
+            dependsOnHeaders: usedHeaders, version: node.topology.version,
+            replies: queues.isEmpty ? ReplyAddress(key: routingKey, of: found).map { [$0] } ?? [] : [])
+        recent[slot | 1] = recent[slot]
+        recent[slot] = route
+        return route
+    }
+
+    private mutating func startAnew() {
+        recent = [Route?](repeating: nil, count: Self.slots)
+        sharedLists = []
+        references = 0
+    }
+
+    /// Counts the queues of a new route, and returns them: from a shared list if they are many.
+    private mutating func counted(_ queues: [Queue]) -> [Queue] {
+        let isLong = queues.count > Self.maxOwnList
+        if isLong,
+            let known = sharedLists.first(where: {
+                $0.count == queues.count && $0.last === queues.last && $0.elementsEqual(queues, by: ===)
+            })
+        {
+            return known
+        }
+        if references + queues.count > Self.maxReferences { startAnew() }
+        references += queues.count
+        if isLong { sharedLists.append(queues) }
+        return queues
+    }
+
+    /// Multiplicative hash of the bytes: good enough to spread names, and the same in every process.
+    private static func slot(of key: UnsafeRawBufferPointer) -> Int {
+        var hash: UInt64 = 0x9E37_79B9_7F4A_7C15 ^ UInt64(key.count)
+        var index = 0
+        while index + 8 <= key.count {
+            hash = (hash ^ key.loadUnaligned(fromByteOffset: index, as: UInt64.self)) &* 0x2545_F491_4F6C_DD1D
+            hash ^= hash >> 29
+            index += 8
+        }
+        while index < key.count {
+            hash = (hash ^ UInt64(key[index])) &* 0x0000_0100_0000_01B3
+            index += 1
+        }
+        return Int(truncatingIfNeeded: (hash ^ (hash >> 32)) & UInt64(slots - 1))
+    }
+}
+
+extension Node {
+    /// The route for a key as `Route.key` has it; nil without the exchange.
+    func route(_ key: [UInt8], in host: VirtualHost) -> Route? {
+        key.withUnsafeBytes { key in
+            PublishMethod(key: key).flatMap {
+                router.route(key: key, exchange: $0.exchange, routingKey: $0.routingKey, in: host, node: self)
+            }
+        }
+    }
+}

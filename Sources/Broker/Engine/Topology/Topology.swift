@@ -1,0 +1,132 @@
+internal import WarrenAuth
+internal import WarrenManagementModel
+
+/// What is declared on a node: virtual hosts, queues and settings. Caches of routes and rights compare the versions to
+/// see that they are stale.
+struct Topology {
+    /// The index of the last change. The index of its declaration is a queue's id.
+    private(set) var index: UInt64 = 0
+    /// Raised whenever a route may have changed: a cached route is valid for one version.
+    private(set) var version: UInt64 = 1
+    /// Raised whenever any setting changes: `Rights` are valid for one version.
+    private(set) var settingsVersion: UInt64 = 0
+    private(set) var virtualHosts = NameTable<VirtualHost>()
+    /// Users, their limits, and global parameters. Each vhost has its own settings.
+    private(set) var settings = SettingTable()
+    /// Whether any virtual host traces its messages.
+    private(set) var isTracing = false
+
+    /// In the order of their declarations, with gaps where queues were deleted.
+    private(set) var queues = SlotList<Queue>(\.listPosition)
+    private var queuesByID: [UInt64: Queue] = [:]
+    /// Deleted queues that deliveries or consumers still name.
+    private(set) var retired: [UInt64: Queue] = [:]
+    private(set) var exclusiveQueues: [ConnectionID: [UInt64]] = [:]
+
+    /// Has the virtual host "/". The salt of guest is fixed, so that all nodes agree; the password is public anyway.
+    init(hasGuest: Bool) {
+        if hasGuest {
+            settings.set(.user(UserInfo(administrator: Users.guest, PasswordHash(password: Users.guest, salt: 0))))
+        }
+        addVirtualHost(named: "/", permittingGuest: true)
+    }
+
+    /// Sets the index. Only a recovery goes back: rewritten records are older than their neighbours.
+    mutating func move(to index: UInt64) { self.index = index }
+
+    mutating func invalidateRoutes() { version += 1 }
+
+    // MARK: Virtual hosts
+
+    /// In the order of their names.
+    var sortedVirtualHosts: [VirtualHost] { virtualHosts.sortedValues }
+
+    /// The vhost of a connection until `connection.open` chooses one. If "/" is deleted, an empty one stands in that no
+    /// client can open.
+    var defaultVirtualHost: VirtualHost { virtualHosts["/"] ?? VirtualHost(name: "/") }
+
+    /// Does nothing if the vhost exists. Cached routes belong to one vhost, so a new vhost makes none of them stale.
+    /// Journals from before there were permissions rely on `permittingGuest`.
+    mutating func addVirtualHost(named name: String, permittingGuest: Bool) {
+        guard virtualHosts[name] == nil else { return }
+        let host = VirtualHost(name: name)
+        virtualHosts[name] = host
+        guard permittingGuest, settings.has(.user, Users.guest) else { return }
+        host.settings.set(.permission(PermissionInfo(user: Users.guest, vhost: name)))
+    }
+
+    mutating func remove(_ host: VirtualHost) {
+        virtualHosts[host.name] = nil
+        updateTracing()
+        invalidateRoutes()
+    }
+
+    private mutating func updateTracing() {
+        isTracing = virtualHosts.values.contains(where: \.isTracing)  // order-free: whether there is any
+    }
+
+    // MARK: Settings
+
+    /// Changes the settings of a vhost, or with nil those of the whole broker.
+    mutating func changeSettings(of host: VirtualHost?, _ change: (inout SettingTable) -> Void) {
+        if let host {
+            change(&host.settings)
+            if host.isTracing != (host.settings[.tracing] != nil) {
+                host.isTracing.toggle()
+                updateTracing()
+            }
+        } else {
+            change(&settings)
+        }
+        settingsVersion += 1
+        // A cached route also says that its publisher may use the route.
+        invalidateRoutes()
+    }
+
+    /// Clears the limits and permissions of a user who is being added or deleted.
+    mutating func clearBelongings(of user: String) {
+        settings.clear(Setting.ID(.userLimit, name: user))
+        for host in virtualHosts.values {  // order-free: each by itself
+            for kind in [Setting.Kind.permission, .topicPermission] {
+                host.settings.clear(Setting.ID(kind, vhost: host.name, name: user))
+            }
+        }
+    }
+
+    // MARK: Queues
+
+    func queue(id: UInt64) -> Queue? { queuesByID[id] }
+
+    mutating func add(_ queue: Queue) {
+        addUnlisted(queue)
+        queues.append(queue)
+    }
+
+    /// Adds an internal queue, which no list shows.
+    mutating func addUnlisted(_ queue: Queue) { queuesByID[queue.id] = queue }
+
+    mutating func addExclusive(_ queue: Queue, of owner: ConnectionID) {
+        exclusiveQueues[owner, default: []].append(queue.id)
+    }
+
+    /// Returns the ids of the queues that end with a connection.
+    mutating func removeOwner(_ owner: ConnectionID) -> [UInt64] { exclusiveQueues.removeValue(forKey: owner) ?? [] }
+
+    /// Marks a queue as deleted. The queue stays alive while deliveries or consumers name it.
+    mutating func remove(_ queue: Queue) {
+        queue.isDeleted = true
+        queuesByID[queue.id] = nil
+        if let owner = queue.settings.exclusiveOwner { exclusiveQueues[owner]?.removeAll { $0 == queue.id } }
+        queues.remove(queue)
+        if queue.isReferenced { keepUntilSettled(queue) }
+    }
+
+    /// Keeps a deleted queue alive for a delivery that still names the queue.
+    mutating func keepUntilSettled(_ queue: Queue) { retired[queue.id] = queue }
+
+    /// Forgets a deleted queue once nothing names the queue any more.
+    @inline(__always)
+    mutating func letGo(of queue: Queue) {
+        if queue.isDeleted, !queue.isReferenced { retired[queue.id] = nil }
+    }
+}

@@ -1,0 +1,168 @@
+internal import WarrenAMQP
+
+/// A namespace of exchanges and queues (RabbitMQ, "Virtual Hosts").
+final class VirtualHost {
+    let name: String
+    /// Whether it holds the node's own queues, which no client can use.
+    var isInternal: Bool { name.isEmpty }
+    private(set) var exchanges = NameTable<Exchange>()
+    private(set) var queuesByName = NameTable<Queue>()
+    var policies = Policies()
+    /// Its permissions, limits, operator policies and description.
+    var settings = SettingTable()
+    /// Whether `Setting.tracing` is set.
+    var isTracing = false
+
+    /// A virtual host with the exchanges that each one has (AMQP 0-9-1 §3.1.3).
+    init(name: String) {
+        self.name = name
+        for kind in ExchangeKind.allCases {
+            add(Exchange(name: "amq.\(kind.rawValue)", settings: ExchangeDefinition(kind: kind, isDurable: true)))
+        }
+        // Both names of the headers exchange (AMQP 0-9-1 §3.1.3.4 names amq.match).
+        add(Exchange(name: "amq.match", settings: ExchangeDefinition(kind: .headers, isDurable: true)))
+        add(
+            Exchange(
+                name: Firehose.exchange, settings: ExchangeDefinition(kind: .topic, isDurable: true, isInternal: true)))
+        // The default exchange is a direct one. Every queue is bound to it by its name.
+        add(Exchange(name: "", settings: ExchangeDefinition(kind: .direct, isDurable: true)))
+    }
+
+    /// Durable exchanges that were deleted since `Node.journalCascade` last ran.
+    var gone: [String] = []
+    /// Bindings by destination, each with its source exchange, oldest first.
+    private var incoming: [Destination: [(source: Exchange, binding: Binding)]] = [:]
+
+    func add(_ exchange: Exchange) { exchanges[exchange.name] = exchange }
+    func add(_ queue: Queue) { queuesByName[queue.name] = queue }
+
+    /// Breaks the references between the vhost and its queues when the node ends.
+    func dissolve() { queuesByName.removeAll() }
+
+    /// Copies of messages that its exchanges have sent to queues, the deleted exchanges too.
+    var routed: UInt64 {
+        exchanges.values.reduce(routedByDeleted) { $0 &+ $1.counters.publishOut }  // order-free: a sum
+    }
+    private var routedByDeleted: UInt64 = 0
+
+    // MARK: Bindings
+
+    /// Adds a binding, unless an identical one exists. Returns whether it is new.
+    func bind(_ source: Exchange, _ binding: Binding) -> Bool {
+        guard source.bind(binding) else { return false }
+        incoming[binding.destination, default: []].append((source, binding))
+        return true
+    }
+
+    /// Removes a binding, and its source exchange if that is auto-delete and has no other binding.
+    func unbind(_ source: Exchange, _ binding: Binding) {
+        guard source.unbind(binding) else { return }
+        incoming[binding.destination]?.removeAll { $0.source === source && $0.binding == binding }
+        if incoming[binding.destination]?.isEmpty == true { incoming[binding.destination] = nil }
+        if source.isAbandoned { removeExchange(source) }
+    }
+
+    /// The bindings to a destination, oldest first.
+    func bindings(to destination: Destination) -> [(source: Exchange, binding: Binding)] {
+        incoming[destination] ?? []
+    }
+
+    /// Removes a queue and the bindings to it.
+    func removeQueue(_ name: String) {
+        queuesByName[name] = nil
+        for exchange in unbindAll(from: .queue(name)) { removeExchange(exchange) }
+    }
+
+    /// Removes an exchange with the bindings from it and to it; auto-delete exchanges that lose their last binding
+    /// that way go too, and so on.
+    func removeExchange(_ exchange: Exchange) {
+        // A list instead of recursion: clients can make chains long enough to overflow the stack.
+        var going = [exchange]
+        while let exchange = going.popLast() {
+            guard exchanges[exchange.name] === exchange else { continue }
+            exchanges[exchange.name] = nil
+            routedByDeleted &+= exchange.counters.publishOut
+            if exchange.settings.isDurable { gone.append(exchange.name) }
+            var seen: Set<Destination> = []
+            for binding in exchange.bindings where seen.insert(binding.destination).inserted {
+                incoming[binding.destination]?.removeAll { $0.source === exchange }
+                if incoming[binding.destination]?.isEmpty == true { incoming[binding.destination] = nil }
+            }
+            going += unbindAll(from: .exchange(exchange.name))
+        }
+    }
+
+    /// Removes the bindings to a destination. Returns the auto-delete exchanges that have no binding left.
+    private func unbindAll(from destination: Destination) -> [Exchange] {
+        var abandoned: [Exchange] = []
+        for (source, binding) in incoming.removeValue(forKey: destination) ?? [] {
+            if source.unbind(binding), source.isAbandoned { abandoned.append(source) }
+        }
+        return abandoned
+    }
+
+    // MARK: Routing
+
+    /// The queues for a message published to `exchange`, each once: through bindings, exchanges bound to exchanges, and
+    /// alternate exchanges where no binding matches (RabbitMQ, "Exchange to Exchange Bindings", "Alternate Exchanges").
+    /// Each exchange is visited once, so that cycles end.
+    ///
+    /// `copies` are more routing keys. `headers` is called at most once, if a headers exchange is on the way; `usedHeaders` says whether it was.
+    func route(
+        from exchange: Exchange, _ routingKey: UnsafeRawBufferPointer, copies: [[UInt8]] = [],
+        headers: () -> FieldTable?
+    ) -> (queues: [Queue], usedHeaders: Bool) {
+        var found: [Queue] = []
+        var seenQueues: Set<UInt64> = []
+        var seenExchanges: Set<ObjectIdentifier> = []
+        var waiting: [Exchange] = []
+        var known: FieldTable?
+        var usedHeaders = false
+        // Most messages pass one exchange and reach one queue. For those the sets stay empty, and cost nothing.
+        func reach(_ further: Exchange?) {
+            guard let further, further !== exchange, seenExchanges.insert(ObjectIdentifier(further)).inserted else {
+                return
+            }
+            waiting.append(further)
+        }
+        func reach(_ queue: Queue?) {
+            guard let queue, queue !== found.first, found.isEmpty || seenQueues.insert(queue.id).inserted else {
+                return
+            }
+            found.append(queue)
+        }
+        var first: Exchange? = exchange
+        while let next = first.take() ?? waiting.popLast() {
+            if next.settings.kind == .headers, !usedHeaders {
+                usedHeaders = true
+                known = headers()
+            }
+            var destinations = destinations(of: next, routingKey, headers: known)
+            if !copies.isEmpty, next.settings.kind == .direct || next.settings.kind == .topic {
+                for key in copies {
+                    destinations += key.withUnsafeBytes { self.destinations(of: next, $0, headers: nil) }
+                }
+            }
+            for destination in destinations {
+                switch destination {
+                case .queue(let name): reach(queuesByName[name])
+                case .exchange(let name): reach(exchanges[name])
+                }
+            }
+            if destinations.isEmpty, let name = next.alternate(under: policies) { reach(exchanges[name]) }
+        }
+        return (found, usedHeaders)
+    }
+
+    /// The default exchange leads to the queue that the routing key names.
+    private func destinations(of exchange: Exchange, _ routingKey: UnsafeRawBufferPointer, headers: FieldTable?)
+        -> [Destination]
+    {
+        guard exchange.name.isEmpty else { return exchange.destinations(routingKey, headers: headers) }
+        let name = String(decoding: routingKey, as: UTF8.self)
+        return queuesByName[name] == nil ? [] : [.queue(name)]
+    }
+
+    /// Exchanges in the order of their names.
+    var sortedExchanges: [Exchange] { exchanges.sortedValues }
+}

@@ -1,0 +1,99 @@
+internal import WarrenBasics
+internal import WarrenJournal
+
+/// The list of one transaction's messages for one participant, with the target queues of each message. It takes effect
+/// together with the transaction's commit, when both are in the journal.
+///
+/// Sizes are in octets; numbers are little-endian.
+///
+///     message      sequence in the outbox 8 | lifetime 8 | `OutboxFlags` 4 | target queues 4 | each queue's id 8
+///     settlement   `PreparedName` 16 | `OutboxFlags` 4 | zero 4
+///
+/// A lifetime is in milliseconds, all ones for none. A quorum queue as participant is the only target, so no id follows.
+/// A settlement is for the deliveries that a quorum queue keeps for the transaction.
+struct OutboxManifest {
+    /// An entry of the list.
+    enum Item {
+        case message(OutboxMessage)
+        case settlement(PreparedName, QuorumSettlement)
+    }
+
+    /// Bytes of an entry, and of each queue's id in it.
+    static let itemBytes = 24
+    static let queueBytes = 8
+
+    private(set) var bytes: [UInt8] = []
+
+    mutating func add(_ message: OutboxMessage) {
+        bytes.appendNumber(message.sequence)
+        bytes.appendNumber(message.lifetime ?? .max)
+        bytes.appendNumber(OutboxFlags(isPersistent: message.isPersistent, isDeadLetter: message.isDeadLetter).rawValue)
+        bytes.appendNumber(UInt32(clamping: message.targets.count))
+        for target in message.targets { bytes.appendNumber(target) }
+    }
+
+    mutating func settle(_ name: PreparedName, _ how: QuorumSettlement) {
+        name.append(to: &bytes)
+        bytes.appendNumber(OutboxFlags(settlement: how).rawValue)
+        bytes.appendNumber(UInt32(0))
+    }
+
+    /// Reads the entries in order; nil if the bytes are malformed.
+    static func items(_ bytes: UnsafeRawBufferPointer) -> [Item]? {
+        var items: [Item] = []
+        var reader = ByteReader(bytes)
+        while reader.remaining > 0 {
+            guard let sequence = reader.uint64(), let lifetime = reader.uint64(),
+                let flags = reader.uint32().flatMap(OutboxFlags.init), let count = reader.uint32()
+            else { return nil }
+            if let how = flags.settlement {
+                items.append(.settlement(PreparedName(incarnation: sequence, number: lifetime), how))
+                continue
+            }
+            guard reader.remaining / queueBytes >= count else { return nil }
+            let targets = (0..<count).compactMap { _ in reader.uint64() }
+            let message = OutboxMessage(
+                sequence: sequence, lifetime: lifetime == .max ? nil : lifetime, isPersistent: flags.isPersistent,
+                isDeadLetter: flags.isDeadLetter, targets: targets)
+            items.append(.message(message))
+        }
+        return items
+    }
+}
+
+/// The flags of an item of a transaction, in a manifest and in the log of a quorum queue.
+///
+///     bit 0         a persistent message
+///     bit 1         a settlement, not a message
+///     bit 2         a dead letter
+///     bits 8 to 15  the `QuorumSettlement`
+struct OutboxFlags {
+    var isPersistent = false
+    var isDeadLetter = false
+    var settlement: QuorumSettlement?
+
+    var rawValue: UInt32 {
+        let settles: UInt32 = settlement.map { 2 | UInt32($0.rawValue) << 8 } ?? 0
+        return settles | (isPersistent ? 1 : 0) | (isDeadLetter ? 4 : 0)
+    }
+}
+
+extension OutboxFlags {
+    /// Nil for an unknown settlement.
+    init?(rawValue: UInt32) {
+        self.init(isPersistent: rawValue & 1 != 0, isDeadLetter: rawValue & 4 != 0)
+        guard rawValue & 2 != 0 else { return }
+        guard let how = QuorumSettlement(rawValue: UInt8(truncatingIfNeeded: rawValue >> 8)) else { return nil }
+        settlement = how
+    }
+}
+
+/// One message of an `OutboxManifest`.
+struct OutboxMessage: Hashable {
+    let sequence: UInt64
+    let lifetime: UInt64?
+    let isPersistent: Bool
+    /// Whether a full queue may refuse the message.
+    let isDeadLetter: Bool
+    let targets: [UInt64]
+}

@@ -1,0 +1,183 @@
+internal import WarrenAMQP
+internal import WarrenJournal
+
+/// Transactions between nodes, and between a node and its quorum queues. This node has an outbox for each participant
+/// that it sends to, and an inbox for each node that it receives from.
+///
+/// A commit writes all its parts to the node's journal as a whole: its effects here, and its messages for others in
+/// their outboxes, which are durable queues that no client can name. After that the transaction is carried out
+/// everywhere, even if nodes crash. An outbox sends its transactions in the order of their numbers, again and again
+/// until the participant has stored them. The participant remembers the last one that it has applied, and ignores
+/// repeated ones.
+final class RollForward {
+    /// The receiver of a part of a transaction.
+    enum Participant: Hashable, Comparable {
+        /// The classic queues of a node.
+        case home(UInt32)
+        /// A quorum queue.
+        case queue(UInt64)
+    }
+
+    /// The use of an internal queue, which no client can name. `ReplyAddress.idBits` takes the fourth value.
+    private enum Purpose: UInt64 {
+        case messages = 0
+        case manifests, marks
+    }
+
+    /// Ids above those of all queues that clients declare.
+    private static let idBit: UInt64 = 1 << 61
+    private static let purposeShift: UInt64 = 59
+    private static let quorumBit: UInt64 = 1 << 58
+
+    /// The vhost of the internal queues, which no client can open.
+    private let host = VirtualHost(name: "")
+    private var outboxes: [Participant: TransactionOutbox] = [:]
+    private var inboxes: [UInt32: TransactionInbox] = [:]
+    private var due: [TransactionOutbox] = []
+    /// Outboxes that got dead letters in this tick.
+    var deadLettersPosted: [TransactionOutbox] = []
+    /// Whether a timer for the next try is set.
+    private var isWatched = false
+
+    /// Whether there is something to do.
+    var isDue: Bool { !due.isEmpty }
+
+    /// All outboxes, in an order that is always the same.
+    var sorted: [TransactionOutbox] { outboxes.values.sorted { $0.participant < $1.participant } }
+
+    // MARK: Boxes
+
+    func outbox(for participant: Participant, in node: Node) -> TransactionOutbox {
+        if let known = outboxes[participant] { return known }
+        let outbox = TransactionOutbox(
+            participant, messages: queue(.messages, of: participant, in: node),
+            manifests: queue(.manifests, of: participant, in: node), node: node)
+        outboxes[participant] = outbox
+        return outbox
+    }
+
+    /// A quorum queue is deleted. Its outbox goes too, as soon as it is empty.
+    func queueDeleted(_ id: UInt64) {
+        if let outbox = outboxes[.queue(id)] { note(outbox) }
+    }
+
+    /// Removes the empty outbox of a deleted quorum queue.
+    func remove(_ outbox: TransactionOutbox) {
+        outboxes[outbox.participant] = nil
+        for queue in outbox.owners { _ = outbox.node.retire(queue) }
+    }
+
+    func inbox(of origin: UInt32, in node: Node) -> TransactionInbox {
+        if let known = inboxes[origin] { return known }
+        let inbox = TransactionInbox(queue(.marks, of: .home(origin), in: node))
+        inboxes[origin] = inbox
+        return inbox
+    }
+
+    private static func id(_ purpose: Purpose, of participant: Participant) -> UInt64 {
+        let base = idBit | purpose.rawValue << purposeShift
+        return switch participant {
+        case .home(let node): base | UInt64(node)
+        case .queue(let id): base | quorumBit | id
+        }
+    }
+
+    private func queue(_ purpose: Purpose, of participant: Participant, in node: Node) -> ClassicQueue {
+        let id = Self.id(purpose, of: participant)
+        let queue = Queue(
+            id: id, name: "", virtualHost: host, settings: QueueDefinition(isDurable: true), node: node)
+        node.topology.addUnlisted(queue)
+        guard let classic = queue.classic else { preconditionFailure("a queue without a home is local") }
+        return classic
+    }
+
+    /// Writes the manifests of this tick's dead letters.
+    func postDeadLetters() {
+        guard !deadLettersPosted.isEmpty else { return }
+        let posted = deadLettersPosted
+        deadLettersPosted = []
+        for outbox in posted { outbox.postDeadLetters() }
+    }
+
+    // MARK: Recovery
+
+    /// Restores the internal queues, and removes their messages from those recovered.
+    func restore(_ recovered: inout [UInt64: RecoveredMessages], in node: Node) {
+        for id in recovered.keys.filter({ $0 & Self.idBit != 0 }).sorted() {
+            guard let messages = recovered.removeValue(forKey: id),
+                let purpose = Purpose(rawValue: (id & ~Self.idBit) >> Self.purposeShift)
+            else { continue }
+            let rest = id & (Self.quorumBit - 1)
+            let participant: Participant =
+                id & Self.quorumBit != 0 ? .queue(rest) : .home(UInt32(truncatingIfNeeded: rest))
+            switch (purpose, participant) {
+            case (.marks, .home(let origin)): _ = inbox(of: origin, in: node)
+            case (.marks, .queue): continue
+            case (.messages, _), (.manifests, _): _ = outbox(for: participant, in: node)
+            }
+            _ = node.store.restore(messages, to: node.queue(id: id))
+        }
+        for outbox in sorted { outbox.restored() }
+    }
+
+    // MARK: Ticks
+
+    /// Schedules an outbox for this tick or the next.
+    func note(_ outbox: TransactionOutbox) {
+        guard !outbox.isNoted else { return }
+        outbox.isNoted = true
+        due.append(outbox)
+    }
+
+    /// A node may be reachable again: all outboxes try to send.
+    func noteAll() { for outbox in sorted { note(outbox) } }
+
+    /// Lets the outboxes try again after a pause.
+    func retryLater(in node: Node) {
+        guard !isWatched else { return }
+        isWatched = true
+        node.timers.insert(
+            Timer(deadline: node.now.advanced(milliseconds: Limits.rollForwardRetryMilliseconds), target: .rollForward))
+    }
+
+    /// The timer for the next try has fired.
+    func timeIsDue() {
+        isWatched = false
+        noteAll()
+    }
+
+    /// Moves waiting messages out of memory; returns whether there may be more.
+    func evict(_ budget: inout Int) -> Bool {
+        for outbox in sorted where outbox.messages.evict(keeping: 0, budget: &budget) { return true }
+        return false
+    }
+
+    /// Does one slice of work for each outbox that has any.
+    func proceed() {
+        let turn = due
+        due.removeAll(keepingCapacity: true)
+        for outbox in turn {
+            outbox.isNoted = false
+            outbox.proceed()
+        }
+    }
+}
+
+extension Node {
+    /// Puts bytes into an internal queue as a message, and writes them to the journal.
+    func keep(_ bytes: [UInt8], in classic: ClassicQueue, as sequence: UInt64) {
+        let queue: Queue = classic.queue
+        let nothing = UnsafeRawBufferPointer(start: nil, count: 0)
+        let record = store.memory.allocate(
+            MessageRecord.byteCount(key: 0, header: 0, body: bytes.count, isChunked: false))
+        let target = MessageRecord.begin(
+            store.memory.bytes(of: record), key: nothing, header: nothing, bodyBytes: bytes.count, isChunked: false)
+        bytes.withUnsafeBytes { if let start = $0.baseAddress { target.copyMemory(from: start, byteCount: $0.count) } }
+        classic.lastSequence = sequence - 1
+        let flags =
+            store.journal.keepsBytes ? QueueEntry.flags(journaledIn: store.openSegment()) : QueueEntry.persistent
+        queue.enqueue(
+            record, bodyBytes: UInt32(clamping: bytes.count), flags: flags, expiry: QueueEntry.never)
+        if store.journal.keepsBytes { store.journal(record, in: [queue], durable: 1, expiry: QueueEntry.never) }
+    }
+}

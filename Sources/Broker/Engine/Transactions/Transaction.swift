@@ -1,0 +1,38 @@
+internal import WarrenJournal
+
+/// The publishes and settlements of a channel in transaction mode since the last commit or rollback (AMQP 0-9-1 §1.9).
+///
+/// Publishes are routed when they come and reach their queues with the commit; acknowledgements and rejects are checked
+/// when they come and take effect with the commit.
+struct Transaction {
+    var publishes: [Publish] = []
+    /// Memory of the client's messages and of the largest one, in bytes.
+    var messageBytes = 0
+    var largestMessage = 0
+    /// How many entries the commit will put into queues.
+    private var copies = 0
+    /// Settlements that take effect with the commit. Until then the channel's `unacked` has the deliveries as pending.
+    var settlements: [PendingSettlement] = []
+    /// For transactions that another node hands over: how many publishes had come when each of them was complete, and
+    /// what its `RelayMark` said.
+    var marks: [(publishes: Int, transaction: UInt64, isRepeated: Bool)] = []
+
+    /// Adds a client's publish.
+    mutating func add(_ publish: Publish, in node: Node) {
+        publishes.append(publish)
+        copies += publish.queues.count
+        guard let record = publish.message.record else { return }
+        let size = node.store.shape(of: record).bodyOffset + publish.message.bodyBytes
+        messageBytes += size
+        largestMessage = max(largestMessage, size)
+    }
+
+    /// Memory of its lists, and of the entries that the commit will need.
+    var residentBytes: Int {
+        publishes.count * MemoryLayout<Publish>.stride + copies * MemoryLayout<QueueEntry>.stride
+            + settlements.count * MemoryLayout<PendingSettlement>.stride
+    }
+}
+
+/// What a client has decided about a delivery in a transaction.
+typealias PendingSettlement = (delivery: UnackedDelivery, settlement: Settlement)

@@ -1,0 +1,533 @@
+internal import WarrenAMQP
+internal import WarrenJournal
+
+/// A transaction that is committed or rolled back, one slice a tick. Once begun, a commit is completed even if its
+/// channel or its client is gone.
+///
+/// The journal holds a commit as a whole: the changes to queues on this node, and messages for others in outboxes. Once
+/// that is durable, the transaction is committed. Then the outboxes hand over their messages, other nodes get the
+/// settlements of their deliveries, and the client gets its answer when all of that is done (see `RollForward`).
+final class TransactionEnd: CommitWaiter {
+    /// The part for one participant: another node, or a quorum queue.
+    private struct Post {
+        let outbox: TransactionOutbox
+        /// Whether the commit waits until the participant has its part.
+        let isAwaited: Bool
+        var manifest = OutboxManifest()
+        /// Bytes of its dead letters.
+        var deadBytes = 0
+        /// Its number in the outbox, once it is journaled.
+        var number: UInt64 = 0
+    }
+
+    /// In the order in which a commit goes through them. A rollback waits for nothing.
+    private enum Phase {
+        /// Nothing has been asked or written yet.
+        case new
+        /// Quorum queues have been asked to keep the deliveries that the commit settles.
+        case preparing
+        /// Waits until the commit may begin: for the commit before it from the same node, or for the disk.
+        case prepared
+        /// Puts messages into queues and settles deliveries, a slice a tick.
+        case applying
+        /// Everything is in the journal, and waits for the disk.
+        case written
+        /// The transaction is committed. Returns unroutable messages, and forwards settlements, a slice a tick.
+        case durable
+        /// Waits for the parts of other nodes, quorum queues and mirrors.
+        case awaitingParts
+        /// The answer has been given, or the commit has been given up.
+        case over
+    }
+
+    /// How a slice of `applying` has ended.
+    private enum Progress {
+        case whole
+        case unfinished
+        /// A message is being read back. The task is scheduled again afterwards.
+        case reading
+    }
+
+    let isCommit: Bool
+    /// Nil for a commit of the node itself, which calls `ended`.
+    let channel: ChannelReference?
+    /// The node that handed over these transactions; nil for a client's.
+    private let origin: UInt32?
+
+    private let ended: ((_ isWhole: Bool) -> Void)?
+    private var phase = Phase.new
+
+    // What is still to be done.
+    private var publishes: ArraySlice<Publish>
+    private var settlements: ArraySlice<PendingSettlement>
+    /// See `Transaction.marks`.
+    private let marks: [(publishes: Int, transaction: UInt64, isRepeated: Bool)]
+    /// Whether a transaction that is still to be applied is repeated: consumers may have got its messages.
+    private var isRepeated = false
+    /// Unroutable messages to return to the client when the rest is durable.
+    private var returns: ArraySlice<Publish> = []
+    /// Settlements in relayed queues and quorum queues. They are forwarded when the rest is durable, because they cannot
+    /// be undone.
+    private var forwarded: ArraySlice<PendingSettlement> = []
+    /// The queues of those settlements, to commit at the end.
+    private var forwardedTo: [Queue] = []
+
+    // What the commit holds until it is durable, or over.
+    /// Its number in the journal; nil if it takes one tick, or nothing has been written.
+    private var number: UInt64?
+    private var preparation: Preparation?
+    /// Records which transactions of `origin` have been applied.
+    private var inbox: TransactionInbox?
+    private var posts: [Post] = []
+    /// If the commit takes several ticks: the queues on this node that it has put messages into.
+    private var filled: [Queue] = []
+    /// Mirrored queues led by this node that the commit changes; see `MirrorLeader.holdBack`.
+    private var heldBack: [MirrorLeader] = []
+    /// Mirrored queues led by this node that already have messages of these transactions, from an earlier attempt.
+    private var changedBefore: [MirrorLeader] = []
+    /// If the client's channel has ended: its channels on relays, which stay open for the forwarded settlements.
+    private var kept: [(relay: Relay, channel: RelayChannel)] = []
+
+    /// Parts that other nodes, quorum queues or mirrors have not completed yet.
+    private var awaited = 0
+    /// Whether a part is lost, or may be.
+    private var isIncomplete = false
+
+    /// Ends a channel's transaction.
+    convenience init(
+        _ transaction: Transaction, isCommit: Bool, of channel: ChannelReference, from origin: UInt32? = nil
+    ) {
+        self.init(transaction, isCommit, channel, origin, ended: nil)
+    }
+
+    /// A commit of the node itself. `ended` is called once every part is durable, or may be lost.
+    convenience init(
+        committing transaction: Transaction, ended: @escaping (_ isWhole: Bool) -> Void
+    ) {
+        self.init(transaction, true, nil, nil, ended: ended)
+    }
+
+    private init(
+        _ transaction: Transaction, _ isCommit: Bool, _ channel: ChannelReference?, _ origin: UInt32?,
+        ended: ((Bool) -> Void)?
+    ) {
+        publishes = transaction.publishes[...]
+        settlements = transaction.settlements[...]
+        marks = transaction.marks
+        self.isCommit = isCommit
+        self.channel = channel
+        self.origin = origin
+        self.ended = ended
+    }
+
+    private func openChannel(in node: Node) -> Channel? {
+        channel.flatMap(node.channel).flatMap { $0.phase == .open ? $0 : nil }
+    }
+
+    /// The open channel, if it still waits for this end.
+    private func waitingChannel(in node: Node) -> Channel? {
+        guard let channel = openChannel(in: node), case .ending(let expected)? = channel.waiting, expected === self
+        else { return nil }
+        return channel
+    }
+
+    // MARK: Events
+
+    /// It is the task's turn: does one slice. Returns whether the task is finished, or waits for another event.
+    func proceed(in node: Node) -> Bool {
+        switch phase {
+        case .new:
+            phase = .preparing
+            if isCommit, channel != nil { preparation = Preparation(settlements, of: self, in: node) }
+            return proceed(in: node)
+        case .preparing:
+            guard preparation?.isDone ?? true else { return true }
+            guard preparation?.isRefused != true else {
+                giveUp(in: node)
+                return true
+            }
+            phase = .prepared
+            return proceed(in: node)
+        case .prepared: return begin(in: node)
+        case .applying: return applySlice(in: node)
+        case .durable: return forwardSlice(in: node)
+        case .written, .awaitingParts, .over: return true
+        }
+    }
+
+    /// The disk has everything of this node's part.
+    func durable(in node: Node) {
+        phase = .durable
+        inbox?.leave(in: node)
+        for leader in heldBack { leader.letGo(self) }
+        for post in posts { post.outbox.isDurable(upTo: post.number) }
+        posts = []
+        if !forwardSlice(in: node) { node.later(.endTransaction(self)) }
+    }
+
+    /// A part that the commit waited for is done, or may be lost.
+    func partEnded(isDone: Bool, in node: Node) {
+        awaited -= 1
+        if !isDone { isIncomplete = true }
+        answerIfDone(in: node)
+    }
+
+    /// The channel ends before the commit: copies its deliveries' entries, whose records may have moved.
+    func channelEnds(_ unacked: borrowing Unacked, in node: Node) {
+        for place in settlements.indices {
+            if let entry = unacked.entry(settlements[place].delivery.tag) { settlements[place].delivery.entry = entry }
+        }
+        for place in forwarded.indices {
+            if let entry = unacked.entry(forwarded[place].delivery.tag) { forwarded[place].delivery.entry = entry }
+        }
+        preparation?.channelEnds(in: node)
+    }
+
+    /// The channel ends. If the commit has not forwarded its settlements yet, the relay stays open for that: otherwise
+    /// its home would requeue the deliveries. Returns whether it stays.
+    func keep(_ relay: Relay) -> Bool {
+        guard phase != .awaitingParts, phase != .over, let client = channel, let inner = relay.keep(client) else {
+            return false
+        }
+        kept.append((relay, inner))
+        return true
+    }
+
+    // MARK: Beginning
+
+    private func begin(in node: Node) -> Bool {
+        if let origin, isCommit, inbox == nil {
+            let inbox = node.rollForward.inbox(of: origin, in: node)
+            guard inbox.enter(self) else { return true }
+            passOver(upTo: inbox.mark, in: node)
+            isRepeated = marks.contains { $0.isRepeated && $0.transaction > inbox.mark }
+            self.inbox = inbox
+        }
+        if isJournaled(in: node) {
+            // Wait for the disk and for mirrors, as a publisher would.
+            if node.isDiskBehind { return waitForBacklog(in: node) }
+            if mayTakeSeveralTicks(in: node) { number = node.store.openCommit() }
+        }
+        phase = .applying
+        return applySlice(in: node)
+    }
+
+    private func isJournaled(in node: Node) -> Bool { isCommit && node.store.journal.keepsBytes }
+
+    private func waitForBacklog(in node: Node) -> Bool {
+        node.store.whenBacklogShrinks { $0.later(.endTransaction(self)) }
+        return true
+    }
+
+    /// A delivery to settle has gone back to its queue meanwhile: gives up the commit and tells the client.
+    private func giveUp(in node: Node) {
+        preparation?.abort(in: node)
+        let (unpublished, unsettled) = (publishes, settlements)
+        (publishes, settlements, phase) = ([], [], .over)
+        releaseRelays()
+        for publish in unpublished { if let record = publish.message.record { node.store.release(record) } }
+        guard let channel = waitingChannel(in: node) else {
+            for (delivery, _) in unsettled {
+                node.settle(delivery.entry, of: delivery.queue.takeUnretainedValue(), .requeue)
+            }
+            return
+        }
+        // Closing the channel requeues its deliveries.
+        channel.waiting = nil
+        fail(channel, "transaction not committed: a message that it settles has gone back to its queue", in: node)
+    }
+
+    /// Drops the publishes of transactions that were applied before. Only dead letters for queues that other nodes lead
+    /// by now go on: those leaders may lack them, and no client would learn of the loss. Such a queue may get a dead
+    /// letter twice.
+    private func passOver(upTo mark: UInt64, in node: Node) {
+        guard let last = marks.last(where: { $0.transaction <= mark }) else { return }
+        #if PLANTED_FAULTS
+            if node.plantedFault == .forgetTransactions { return }
+        #endif
+        var moved: [Publish] = []
+        for var publish in publishes.prefix(last.publishes) {
+            // The mirrors may lack the message. If one of them took over now, it would be lost.
+            for case let leader? in publish.queues.map(\.mirrorLeader)
+            where !changedBefore.contains(where: { $0 === leader }) { changedBefore.append(leader) }
+            publish.queues.removeAll { $0.isLocal }
+            if publish.route.kind == .deadLetter, !publish.queues.isEmpty {
+                moved.append(publish)
+            } else if let record = publish.message.record {
+                node.store.release(record)
+            }
+        }
+        publishes = moved + publishes.dropFirst(last.publishes)
+    }
+
+    /// Whether the commit may take more than one tick.
+    private func mayTakeSeveralTicks(in node: Node) -> Bool {
+        let size = publishes.reduce(settlements.count) { $0 + max(1, $1.queues.count) }
+        return size > node.slice(Limits.sliceEntries) || settlements.contains(where: isDeadLetter)
+    }
+
+    /// Whether a settlement dead-letters its message, for which the tick may have no budget left.
+    private func isDeadLetter(_ settled: PendingSettlement) -> Bool {
+        settled.settlement == .discard && settled.delivery.queue.takeUnretainedValue().deadLetters != nil
+    }
+
+    // MARK: Applying
+
+    private func applySlice(in node: Node) -> Bool {
+        guard isJournaled(in: node) else {
+            guard apply(in: node) == .whole else { return false }
+            awaitMirrors()
+            writeRest(in: node)
+            durable(in: node)
+            return true
+        }
+        // A commit that has begun must not wait for mirrors: they may wait for its end.
+        if node.store.isBehind { return waitForBacklog(in: node) }
+        node.committing = self
+        let progress = node.store.inSlice(ofCommit: number) {
+            let progress = apply(in: node)
+            if progress == .whole { writeRest(in: node) }
+            return progress
+        }
+        node.committing = nil
+        guard progress == .whole else { return progress == .reading }
+        phase = .written
+        if let number {
+            node.store.closeCommit(number)
+            for queue in filled { queue.stored?.committed(number) }
+            filled = []
+        }
+        node.store.journalEnds()
+        awaitMirrors()
+        // After a crash the journal has all of the commit or nothing.
+        node.store.whenDurable(.commit(self))
+        return true
+    }
+
+    /// Carries out or drops the next publishes, then the next settlements.
+    private func apply(in node: Node) -> Progress {
+        // Nil if the channel is closed. It has then given back its deliveries, except those that a commit settles.
+        let channel = openChannel(in: node)
+        var budget = node.slice(Limits.sliceEntries)
+        while budget > 0, var publish = publishes.popFirst() {
+            budget -= max(1, publish.queues.count)
+            if publish.queues.contains(where: \.isDeleted) { publish.replaceDeletedQueues() }
+            if !isCommit {
+                if let record = publish.message.record { node.store.release(record) }
+            } else if publish.message.isMandatory, publish.queues.isEmpty {
+                // A direct reply keeps its place among the transaction's other replies.
+                node.deliverReplies(of: publish)
+                returns.append(Publish(message: publish.message, route: publish.route.withoutReplies, queues: []))
+            } else {
+                carryOut(publish, from: channel, in: node)
+            }
+        }
+        while budget > 0, let next = settlements.first {
+            if isCommit, isDeadLetter(next), let wait = waitToDeadLetter(next.delivery, in: node) { return wait }
+            settlements.removeFirst()
+            budget -= 1
+            if isCommit {
+                carryOut(next, on: channel, in: node)
+            } else {
+                // A closed channel does not keep the queue alive any more: do not touch it.
+                channel?.unacked.resume(next.delivery.tag)
+            }
+        }
+        return publishes.isEmpty && settlements.isEmpty ? .whole : .unfinished
+    }
+
+    /// Carries out a publish.
+    ///
+    /// A queue may have a new leader by now, and the message goes on to that node. It cannot go in circles, because this
+    /// node's metadata is at least as new as the sending node's.
+    private func carryOut(_ publish: Publish, from channel: Channel?, in node: Node) {
+        // The node that handed over the message has counted it.
+        if publish.route.isRelayed { node.statistics.exclude(MessageCounters(publish: 1)) }
+        for queue in publish.queues {
+            isAbout(to: queue)
+            isAboutToFill(queue, bodyBytes: publish.message.bodyBytes)
+        }
+        node.publish(publish, from: .commit(self, channel))
+        if isRepeated { for queue in publish.queues { queue.classic?.markLast() } }
+    }
+
+    private func carryOut(_ pending: PendingSettlement, on channel: Channel?, in node: Node) {
+        let queue = pending.delivery.queue.takeUnretainedValue()
+        guard queue.isLocal else { return forwarded.append(pending) }
+        isAbout(to: queue)
+        guard let channel else { return node.settle(pending.delivery.entry, of: queue, pending.settlement) }
+        if let held = channel.unacked.settle(pending.delivery.tag, from: .pending) {
+            channel.apply(pending.settlement, to: held)
+        }
+    }
+
+    /// Why the first settlement cannot dead-letter its message yet; nil if it can. The commit's records must include the
+    /// dead letter, so the message must be in memory. If it is not, this starts reading it back.
+    private func waitToDeadLetter(_ delivery: UnackedDelivery, in node: Node) -> Progress? {
+        let queue = delivery.queue.takeUnretainedValue()
+        guard let classic = queue.classic else { return nil }
+        // The message itself may be from a commit that is not complete.
+        if node.deadLetters.isTickFull || !classic.isCommitted(delivery.entry), !node.isShuttingDown {
+            return .unfinished
+        }
+        guard node.store.failure == nil else { return .reading }
+        let entry = entry(of: delivery, in: node)
+        // Only the current leader dead-letters a message, and after a change of leaders the journal here may lack it.
+        guard !entry.isRelayed, !queue.isStale(entry) else { return nil }
+        guard entry.isCold else {
+            let isWhole = node.store.bodies.hasChunks(of: entry.record) { [self] in $0.later(.endTransaction(self)) }
+            return isWhole ? nil : .reading
+        }
+        let place = settlements.startIndex
+        classic.fetch([entry]) { [self] fetch in
+            // The channel may have ended meanwhile, and compaction may have moved the message.
+            let known = self.entry(of: settlements[place].delivery, in: node)
+            if known.isCold, known.location == entry.location, let warm = classic.warmed(known, from: fetch, 0) {
+                settlements[place].delivery.entry = warm
+                if let channel = openChannel(in: node) { _ = channel.unacked.update(delivery.tag) { _ in warm } }
+            }
+            node.later(.endTransaction(self))
+        }
+        return .reading
+    }
+
+    /// The present entry of a delivery that waits for the commit. While the channel is open, the channel has it.
+    private func entry(of delivery: UnackedDelivery, in node: Node) -> QueueEntry {
+        openChannel(in: node).flatMap { $0.unacked.entry(delivery.tag) } ?? delivery.entry
+    }
+
+    /// The commit is about to change a queue on this node.
+    func isAbout(to queue: Queue) {
+        guard let leader = queue.mirrorLeader, leader.holdBack(for: self) else { return }
+        heldBack.append(leader)
+    }
+
+    /// The commit is about to put a message into a queue.
+    func isAboutToFill(_ queue: Queue, bodyBytes: Int) {
+        guard let number, let classic = queue.classic,
+            classic.openCommits.add(classic.lastArrival + 1, bodyBytes: bodyBytes, of: number)
+        else { return }
+        filled.append(queue)
+    }
+
+    // MARK: Other participants
+
+    /// Adds a message that went into an outbox. The commit waits until it has arrived. It does not wait for a dead
+    /// letter, which the client did not publish.
+    func post(_ message: OutboxMessage, to outbox: TransactionOutbox, isDeadLetter: Bool = false) {
+        let place = post(to: outbox, isAwaited: !isDeadLetter)
+        posts[place].manifest.add(message)
+        if isDeadLetter { posts[place].deadBytes += outbox.byteCount(of: message) }
+    }
+
+    /// The index of a participant's part, which is added if there is none. Dead letters have parts of their own, and
+    /// several if they are large: the commit's own messages have a limit, but dead letters are not counted in it.
+    private func post(to outbox: TransactionOutbox, isAwaited: Bool = true) -> Int {
+        let known = posts.lastIndex {
+            $0.outbox === outbox && $0.isAwaited == isAwaited && $0.deadBytes < Limits.rolledForwardBytes
+        }
+        if let known { return known }
+        posts.append(Post(outbox: outbox, isAwaited: isAwaited))
+        return posts.count - 1
+    }
+
+    /// Ends the commit's records: the parts for other participants, and which transactions are applied here.
+    private func writeRest(in node: Node) {
+        guard isCommit else { return }
+        for part in preparation?.parts ?? [] {
+            guard let queue = node.quorum.queue(part.queue), !queue.isDeleted else { continue }
+            let outbox = node.rollForward.outbox(for: .queue(part.queue), in: node)
+            posts[post(to: outbox)].manifest.settle(part.name, part.settlement)
+        }
+        for place in posts.indices {
+            // Do not wait for messages that another node handed over and that go on from here: its next transactions
+            // would wait too. That node is told that the commit is not complete.
+            let post = posts[place]
+            let isAwaited = post.isAwaited && origin == nil
+            posts[place].number = post.outbox.post(post.manifest, of: self, isAwaited: isAwaited)
+            if isRepeated { post.outbox.repeatsUpTo = posts[place].number }
+            if isAwaited { awaited += 1 } else if post.isAwaited { isIncomplete = true }
+        }
+        if let inbox, let mark = marks.last { inbox.write(mark.transaction, in: node) }
+    }
+
+    /// The mirrors of the changed queues must have the changes too.
+    private func awaitMirrors() {
+        let leaders = heldBack + changedBefore.filter { before in !heldBack.contains { $0 === before } }
+        awaited += leaders.count
+        for leader in leaders { leader.wait(.commit(self)) }
+    }
+
+    /// The commit has dead-lettered a message of a mirrored queue: it waits until the mirrors have dropped the message.
+    func awaitMirroredDeadLetter() { awaited += 1 }
+
+    /// A part has failed, or its outcome is unknown.
+    func noteIncomplete() { isIncomplete = true }
+
+    // MARK: After the disk
+
+    /// Does a slice of the returns and of the forwarded settlements, and commits those at the end. Returns whether all is
+    /// done, or waits for a long body.
+    private func forwardSlice(in node: Node) -> Bool {
+        let channel = openChannel(in: node)
+        for _ in 0..<min(returns.count, node.slice(Limits.sliceEntries)) {
+            if let channel, channel.sending != nil {
+                // The body of the previous return is going out. Nothing else may be sent on the channel until then.
+                channel.heldEnd = self
+                return true
+            }
+            carryOut(returns.removeFirst(), from: channel, in: node)
+        }
+        guard returns.isEmpty else { return false }
+        for _ in 0..<min(forwarded.count, node.slice(Limits.sliceEntries)) {
+            forward(forwarded.removeFirst(), on: channel, in: node)
+        }
+        guard forwarded.isEmpty else { return false }
+        if let channel { for queue in forwardedTo where queue.commit(self, of: channel) { awaited += 1 } }
+        forwardedTo = []
+        phase = .awaitingParts
+        releaseRelays()
+        answerIfDone(in: node)
+        return true
+    }
+
+    private func forward(_ pending: PendingSettlement, on channel: Channel?, in node: Node) {
+        let (delivery, settlement) = pending
+        let queue = delivery.queue.takeUnretainedValue()
+        guard let channel else {
+            for (relay, inner) in kept { _ = relay.settle(delivery, settlement, on: inner) }
+            return node.settle(delivery.entry, of: queue, settlement)
+        }
+        guard let held = channel.unacked.settle(delivery.tag, from: .pending) else { return }
+        // The quorum queue gets this settlement through the outbox.
+        guard Preparation.lasting(settlement, of: delivery) == nil else {
+            return channel.conclude(settlement, of: held)
+        }
+        if !queue.isLocal, !forwardedTo.contains(where: { $0 === queue }) { forwardedTo.append(queue) }
+        channel.apply(settlement, to: held)
+    }
+
+    /// Commits what was settled through the relays that were kept, and lets them end.
+    private func releaseRelays() {
+        for (relay, inner) in kept { relay.letGo(inner) }
+        kept = []
+    }
+
+    /// Answers the client when every part is done. The client gets an error if a part is lost or may be: an
+    /// acknowledgement came after its delivery was requeued, because a node or the link to it failed, or it is not
+    /// known who has a message of a mirrored queue.
+    private func answerIfDone(in node: Node) {
+        guard phase == .awaitingParts, awaited == 0 else { return }
+        phase = .over
+        if let ended { return ended(!isIncomplete) }
+        guard let channel = waitingChannel(in: node) else { return }
+        guard !isIncomplete else { return fail(channel, "partial tx completion", in: node) }
+        channel.transactionEnded(self)
+    }
+
+    private func fail(_ channel: Channel, _ text: String, in node: Node) {
+        channel.currentMethod = TxCommit.id
+        channel.fail(ProtocolException(.preconditionFailed, text))
+        node.noteDirty(channel.connection)
+    }
+}

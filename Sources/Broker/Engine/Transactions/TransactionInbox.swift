@@ -1,0 +1,42 @@
+internal import WarrenJournal
+
+/// The transactions that another node has sent to this one. They come in the order of their numbers, so it is enough to
+/// know the last one applied.
+///
+/// Its number is the sequence of the one message in an internal queue. That message is written in the same commit as
+/// the transaction's effects here: the journal keeps both or neither, through crashes and compaction.
+final class TransactionInbox {
+    private let marks: ClassicQueue
+    /// The commit that is under way: until it is durable no other begins.
+    private var applying: TransactionEnd?
+    private var waiting: [TransactionEnd] = []
+
+    init(_ marks: ClassicQueue) { self.marks = marks }
+
+    /// The last transaction that has been applied.
+    var mark: UInt64 { marks.lastSequence }
+
+    /// Lets a commit begin. Returns false while another is under way: the commit goes on after it.
+    func enter(_ end: TransactionEnd) -> Bool {
+        guard applying == nil else {
+            waiting.append(end)
+            return false
+        }
+        applying = end
+        return true
+    }
+
+    /// Writes down, with the commit, that transactions up to this one have been applied.
+    func write(_ transaction: UInt64, in node: Node) {
+        guard transaction > mark else { return }
+        node.keep([], in: marks, as: transaction)
+        while marks.readyCount > 1, let former = marks.removeFirst() { node.drop(former, of: marks.queue) }
+    }
+
+    /// The commit that was under way is durable.
+    func leave(in node: Node) {
+        applying = nil
+        guard !waiting.isEmpty else { return }
+        node.later(.endTransaction(waiting.removeFirst()))
+    }
+}

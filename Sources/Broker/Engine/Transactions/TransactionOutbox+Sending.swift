@@ -1,0 +1,139 @@
+internal import WarrenAMQP
+internal import WarrenJournal
+
+/// Sends transactions to their participants.
+extension TransactionOutbox {
+    // MARK: To a node
+
+    /// Sends the steps that the relay has room for. At the home they form one transaction of this node's.
+    func send(to home: UInt32, from first: Int) {
+        guard let (relay, channel) = way(to: home) else {
+            if areTargetsDeleted { return isTaken() }
+            stopWaiting(for: home)
+            return node.rollForward.retryLater(in: node)
+        }
+        var next = first
+        defer { if case .sending = phase { phase = .sending(next: next) } }
+        let end = min(steps.count, first + node.slice(Limits.sliceEntries))
+        while next < end {
+            // `hasRoom` goes on with the rest.
+            guard !relay.isBackedUp else { return }
+            switch steps[next] {
+            case .message(let message, _): guard send(message, on: channel, of: relay) else { return }
+            // Only quorum queues keep deliveries for a transaction.
+            case .settlement: break
+            case .end(let transaction):
+                relay.send(RelayMark(transaction: transaction, isRepeated: transaction <= repeatsUpTo), on: channel)
+            }
+            next += 1
+        }
+        guard next == steps.count else { return node.rollForward.note(self) }
+        phase = .sent
+        if case .end(let last)? = steps.last { repeatsUpTo = max(repeatsUpTo, last) }
+        relay.commit(channel, for: self)
+        #if PLANTED_FAULTS
+            if node.plantedFault == .settleWhenSent { isTaken() }
+        #endif
+    }
+
+    /// False where the message must be read back first.
+    private func send(_ message: OutboxMessage, on channel: RelayChannel, of relay: Relay) -> Bool {
+        // The message was transient and is gone after a restart.
+        guard let entry = messages.entry(message.sequence) else { return true }
+        guard !entry.isCold else {
+            readBack(messages, from: messages.ready.firstPlace(from: message.sequence) { $0.sequence })
+            return false
+        }
+        for start in stride(from: 0, to: message.targets.count, by: Limits.relayQueues) {
+            let targets = message.targets[start..<min(start + Limits.relayQueues, message.targets.count)]
+            for target in targets { if let queue = node.queue(id: target) { relay.needs(queue) } }
+            node.store.memory.retain(entry.record)
+            relay.outbox.append(
+                entry.record, bodyBytes: Int(entry.bodyBytes), for: Array(targets), on: channel.number,
+                kind: message.isDeadLetter ? .deadLetter : .ordinary)
+        }
+        relay.noteSending()
+        return true
+    }
+
+    /// The relay and the channel to the home; nil while it cannot be reached.
+    private func way(to home: UInt32) -> (Relay, RelayChannel)? {
+        if let relay, let channel, !relay.isOver, !channel.isClosing { return (relay, channel) }
+        guard let relay = node.cluster?.relays.open(for: self, to: home) else { return nil }
+        let channel = relay.openForControl()
+        channel.isTransactional = true
+        channel.transactions = self
+        relay.send(TxSelect(), on: channel)
+        self.relay = relay
+        self.channel = channel
+        return (relay, channel)
+    }
+
+    /// Whether all target queues have been deleted: nothing need be sent.
+    private var areTargetsDeleted: Bool {
+        steps.allSatisfy { step in
+            guard case .message(let message, _) = step else { return true }
+            return message.targets.allSatisfy { node.queue(id: $0) == nil }
+        }
+    }
+
+    /// The relay has room again.
+    func hasRoom() {
+        if case .sending = phase, !steps.isEmpty { node.rollForward.note(self) }
+    }
+
+    // MARK: To a quorum queue
+
+    /// Sends all steps in one command for the queue's log.
+    func send(toQuorumQueue id: UInt64) {
+        guard let queue = node.quorum.queue(id), !queue.isDeleted else {
+            // The queue is deleted and takes nothing.
+            return isTaken()
+        }
+        guard isInMemory() else { return }
+        phase = .sent
+        queue.enqueue(for: self) { batch in
+            batch.transactions { batch in
+                for step in steps {
+                    if case .settlement(let name, let how, let transaction) = step {
+                        batch.add(transaction, settling: name, how)
+                    }
+                    guard case .message(let message, let transaction) = step,
+                        let entry = messages.entry(message.sequence)
+                    else { continue }
+                    _ = node.store.withJournaledBytes(of: entry.record) {
+                        batch.add(
+                            QuorumOutboxItem(
+                                transaction: transaction, isPersistent: message.isPersistent,
+                                lifetime: message.lifetime,
+                                isDeadLetter: message.isDeadLetter),
+                            $0)
+                    }
+                }
+            }
+        }
+    }
+
+    /// Whether all messages to be sent are in memory; starts to read back missing ones.
+    private func isInMemory() -> Bool {
+        var isWhole = true
+        for case .message(let message, _) in steps {
+            guard let entry = messages.entry(message.sequence) else { continue }
+            guard !entry.isCold else {
+                readBack(messages, from: messages.ready.firstPlace(from: message.sequence) { $0.sequence })
+                // Only then is the size of the whole command known.
+                gatherAgain()
+                return false
+            }
+            guard entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes else { continue }
+            let shape = node.store.shape(of: entry.record)
+            for index in 0..<shape.chunkCount {
+                let memory = node.store.bodies.chunkMemory(index, of: entry.record, shape) { [self] in
+                    $0.rollForward.note(self)
+                }
+                if memory == nil { isWhole = false }
+            }
+        }
+        return isWhole
+    }
+}

@@ -1,0 +1,337 @@
+internal import WarrenJournal
+
+/// What this node still has to send to one participant of its transactions: the messages, and a manifest
+/// for each transaction, in two internal durable queues. A manifest's sequence is the transaction's number. It is higher
+/// than the sequences of its messages, and both only grow, so the participant recognises what is sent again after a
+/// crash.
+///
+/// Several transactions are sent together, and removed here once the participant has stored them.
+final class TransactionOutbox: CommitWaiter {
+    /// A step of sending transactions; the order matters.
+    enum Step {
+        case message(OutboxMessage, of: UInt64)
+        /// The quorum queue settles deliveries that it keeps for a transaction.
+        case settlement(PreparedName, QuorumSettlement, of: UInt64)
+        /// The end of a transaction.
+        case end(UInt64)
+    }
+
+    /// The progress of the transactions that are being sent.
+    enum Phase {
+        case sending(next: Int)
+        case sent
+        /// The participant has stored them, and they are removed here.
+        case settling(next: Int)
+    }
+
+    let participant: RollForward.Participant
+    let messages: ClassicQueue
+    let manifests: ClassicQueue
+    /// Keeps the two queues alive: their contents do not.
+    let owners: [Queue]
+    /// Unowned: the node outlives everything it owns.
+    unowned(unsafe) let node: Node
+    /// Whether this outbox is in the list of those with work.
+    var isNoted = false
+
+    /// The last transaction that is durable here, and the last one that the participant has stored.
+    private var durable: UInt64 = 0
+    private var done: UInt64 = 0
+    /// The last transaction from before the node's restart.
+    private var lastRestored: UInt64 = 0
+    /// The last transaction that a home may have had before; see `RelayMark.isRepeated`.
+    var repeatsUpTo: UInt64 = 0
+    /// Transactions from before the restart for which the quorum queue keeps deliveries, and asks what became of them.
+    private var inDoubt: [PreparedName] = []
+    /// Transactions that the participant has not stored, and whether their commits wait for that.
+    private var waiting: [(transaction: UInt64, end: TransactionEnd, isAwaited: Bool)] = []
+    /// Dead letters of this tick, which make a transaction of their own.
+    private var deadLetters = OutboxManifest()
+    /// The version of the topology with which `waiting` was checked for new leaders; 0 if it must be checked.
+    private var checkedVersion: UInt64 = 0
+    /// Whether the current steps were sent before and never answered.
+    private var isUncertain = false
+    /// The steps that are being sent, and how far; empty in between.
+    private(set) var steps: [Step] = []
+    var phase = Phase.sending(next: 0)
+    /// Messages that can be removed once those before them can.
+    private var settled: Set<UInt64> = []
+    /// Whether messages are being read back from the journal.
+    var isFetching = false
+    /// The connection to a home.
+    weak var relay: Relay?
+    weak var channel: RelayChannel?
+
+    init(_ participant: RollForward.Participant, messages: ClassicQueue, manifests: ClassicQueue, node: Node) {
+        self.participant = participant
+        self.messages = messages
+        self.manifests = manifests
+        owners = [messages.queue, manifests.queue]
+        self.node = node
+    }
+
+    /// Whether everything has been handed over. The last manifest may still be there.
+    var isEmpty: Bool {
+        (manifests.ready.isEmpty || manifests.ready[manifests.ready.count - 1].sequence <= done)
+            && messages.readyCount == 0
+    }
+
+    // MARK: In
+
+    /// Writes a transaction's manifest in the current commit, and returns the transaction's number. Once the commit is
+    /// durable, `isDurable` is called with it.
+    func post(_ manifest: OutboxManifest, of end: TransactionEnd, isAwaited: Bool) -> UInt64 {
+        let number = write(manifest)
+        waiting.append((number, end, isAwaited))
+        checkedVersion = 0
+        return number
+    }
+
+    /// A dead letter has been put into `messages`, outside any commit.
+    func add(deadLetter message: OutboxMessage) {
+        if deadLetters.bytes.isEmpty { node.rollForward.deadLettersPosted.append(self) }
+        deadLetters.add(message)
+    }
+
+    /// Writes the manifest of this tick's dead letters, in the same batch as their removal from their queues.
+    func postDeadLetters() {
+        let number = write(deadLetters)
+        deadLetters = OutboxManifest()
+        node.store.whenDurable(.posted(self, number))
+    }
+
+    private func write(_ manifest: OutboxManifest) -> UInt64 {
+        // The participant ignores numbers that it has seen. The clock keeps new numbers above old ones even if the
+        // journal was lost.
+        let number = max(messages.lastSequence + 1, manifests.lastSequence + 1, node.wallMilliseconds * 1_000)
+        node.keep(manifest.bytes, in: manifests, as: number)
+        messages.lastSequence = number
+        return number
+    }
+
+    /// Transactions that have been posted are durable.
+    func isDurable(upTo number: UInt64) {
+        durable = max(durable, number)
+        node.rollForward.note(self)
+    }
+
+    /// The two queues have been restored from the journal.
+    func restored() {
+        durable = manifests.lastSequence
+        (lastRestored, repeatsUpTo) = (durable, durable)
+        // Transient messages are lost, but manifests still name them: their sequences must not be used again.
+        messages.lastSequence = max(messages.lastSequence, manifests.lastSequence)
+        node.rollForward.note(self)
+    }
+
+    // MARK: Out
+
+    /// Does a slice of what can be done.
+    func proceed() {
+        guard !isFetching, node.isServing, node.store.failure == nil, !node.isShuttingDown else { return }
+        if steps.isEmpty, !gather() { return endIfUnused() }
+        switch phase {
+        case .sending(let next):
+            switch participant {
+            case .home(let home): send(to: home, from: next)
+            case .queue(let id): send(toQuorumQueue: id)
+            }
+        case .sent: return
+        case .settling(let next): settle(from: next)
+        }
+    }
+
+    /// Removes the outbox if its quorum queue is deleted and nothing is left to hand over.
+    private func endIfUnused() {
+        guard isEmpty, case .queue(let id) = participant, node.quorum.queue(id) == nil else { return }
+        // The last manifest was kept for its number, which no transaction needs any more.
+        while !manifests.ready.isEmpty { dropFirst(of: manifests) }
+        node.rollForward.remove(self)
+    }
+
+    /// Takes the next transactions; false where there are none yet.
+    private func gather() -> Bool {
+        phase = .sending(next: 0)
+        var bytes = 0
+        var place = manifests.ready.firstPlace(from: done + 1) { $0.sequence }
+        while place < manifests.ready.count, steps.count < node.slice(Limits.rolledForwardSteps),
+            bytes < Limits.rolledForwardBytes
+        {
+            let manifest = manifests.ready[place]
+            guard manifest.sequence <= durable else { break }
+            guard !manifest.isCold else {
+                // Send first what is in memory.
+                if steps.isEmpty { readBack(manifests, from: place) }
+                break
+            }
+            guard let items = items(of: manifest) else {
+                node.store.fail(StorageError("the record of a transaction makes no sense"))
+                return false
+            }
+            for item in items {
+                switch item {
+                case .message(let message):
+                    steps.append(.message(message, of: manifest.sequence))
+                    bytes += byteCount(of: message)
+                case .settlement(let name, let how): steps.append(.settlement(name, how, of: manifest.sequence))
+                }
+            }
+            steps.append(.end(manifest.sequence))
+            place += 1
+        }
+        return !steps.isEmpty
+    }
+
+    /// Forgets the steps, which must be gathered again.
+    func gatherAgain() { steps = [] }
+
+    /// The entries of a manifest that is in memory; nil if they make no sense.
+    private func items(of manifest: QueueEntry) -> [OutboxManifest.Item]? {
+        let found = node.store.withJournaledBytes(of: manifest.record) { bytes -> [OutboxManifest.Item]? in
+            MessageRecord.shape(journaled: bytes).flatMap {
+                OutboxManifest.items(bytes.dropFirst($0.bodyOffset - MessageRecord.memoryBytes))
+            }
+        }
+        return found ?? nil
+    }
+
+    /// Bytes of a message and of the ids of its queues. The size of the message's header is known only while
+    /// the message is in memory.
+    func byteCount(of message: OutboxMessage) -> Int {
+        let idBytes = message.targets.count * OutboxManifest.queueBytes
+        guard let entry = messages.entry(message.sequence) else { return idBytes }
+        guard !entry.isCold else { return idBytes + Int(entry.bodyBytes) }
+        let headBytes = node.store.shape(of: entry.record).bodyOffset
+        return idBytes + headBytes + Int(entry.bodyBytes)
+    }
+
+    /// Reads back a run of messages that are only in the journal; sending goes on afterwards.
+    func readBack(_ queue: ClassicQueue, from place: Int) {
+        var asked: [QueueEntry] = []
+        var bytes = 0
+        for place in place..<min(queue.ready.count, place + Limits.fetchedMost) {
+            guard bytes < Limits.fetchedBytes else { break }
+            guard queue.ready[place].isCold else { continue }
+            asked.append(queue.ready[place])
+            bytes += Int(queue.ready[place].bodyBytes)
+        }
+        isFetching = true
+        queue.fetch(asked) { [self] fetch in
+            isFetching = false
+            for (index, known) in asked.enumerated() { queue.warm(known, from: fetch, index) }
+            node.rollForward.note(self)
+        }
+    }
+
+    // MARK: Answers
+
+    /// A quorum queue keeps deliveries for a transaction from before the restart, and asks what became of it.
+    func ask(about name: PreparedName) {
+        if !inDoubt.contains(name) { inDoubt.append(name) }
+        abortTheRest()
+    }
+
+    /// Once all transactions committed before the restart have been sent, the others in doubt were never committed:
+    /// aborts them.
+    private func abortTheRest() {
+        guard !inDoubt.isEmpty, case .queue(let id) = participant else { return }
+        let next = manifests.ready.firstPlace(from: done + 1) { $0.sequence }
+        guard next == manifests.ready.count || manifests.ready[next].sequence > lastRestored else { return }
+        for name in inDoubt { node.quorum.queue(id)?.tell { $0.abort(name) } }
+        inDoubt = []
+    }
+
+    /// The connection to the participant is lost, or the participant has refused. Steps that it may not have stored are
+    /// sent again.
+    func lost() {
+        relay?.close()
+        (relay, channel) = (nil, nil)
+        if case .sent = phase { isUncertain = true }
+        guard case .settling = phase else {
+            phase = .sending(next: 0)
+            // Wait a little: the other node may be up and refuse only for now.
+            return node.rollForward.retryLater(in: node)
+        }
+    }
+
+    /// The steps were sent twice. If the home applied them the first time, it ignored them now, and did not wait for
+    /// the mirrors of its queues again. If it has lost the lead of such a queue since, the message may be lost: the
+    /// commit must not be reported as complete.
+    private func noteUncertain() {
+        for case .message(let message, let transaction) in steps
+        where message.targets.contains(where: { node.queue(id: $0)?.mirroring != nil }) {
+            for posted in waiting where posted.transaction == transaction { posted.end.noteIncomplete() }
+        }
+    }
+
+    /// The home is down. If another node leads one of its mirrored queues by now, clients must not wait for the home,
+    /// which may be gone for good: they are told that their commits may be incomplete. The home passes the messages on
+    /// when it is back.
+    func stopWaiting(for home: UInt32) {
+        guard checkedVersion != node.topology.version else { return }
+        checkedVersion = node.topology.version
+        var left: [TransactionEnd] = []
+        waiting.removeAll { posted in
+            guard posted.isAwaited, hasNewLeader(posted.transaction, after: home) else { return false }
+            left.append(posted.end)
+            return true
+        }
+        for end in left { end.partEnded(isDone: false, in: node) }
+    }
+
+    /// Whether a transaction has a message for a queue that this home led when it was committed and does not lead now.
+    private func hasNewLeader(_ transaction: UInt64, after home: UInt32) -> Bool {
+        guard let manifest = manifests.entry(transaction), !manifest.isCold else { return false }
+        return (items(of: manifest) ?? []).contains { item in
+            guard case .message(let message) = item else { return false }
+            return message.targets.contains { id in node.queue(id: id).map { $0.home?.node != home } ?? false }
+        }
+    }
+
+    /// The participant has answered: `isDone` if all that it was sent is durable there.
+    func partEnded(isDone: Bool, in node: Node) {
+        guard case .sent = phase else { return }
+        guard isDone else { return lost() }
+        isTaken()
+    }
+
+    /// The participant has stored all current steps, or does not exist any more.
+    func isTaken() {
+        guard case .end(let last)? = steps.last else { return }
+        if isUncertain { noteUncertain() }
+        isUncertain = false
+        done = last
+        phase = .settling(next: 0)
+        abortTheRest()
+        node.rollForward.note(self)
+        let count = waiting.firstIndex { $0.transaction > last } ?? waiting.count
+        let ends = waiting.prefix(count)
+        waiting.removeFirst(count)
+        for posted in ends where posted.isAwaited { posted.end.partEnded(isDone: true, in: node) }
+    }
+
+    /// Removes the messages that have been sent, in slices.
+    private func settle(from first: Int) {
+        let end = min(steps.count, first + node.slice(Limits.sliceEntries))
+        for step in steps[first..<end] {
+            // Transient messages are gone after a restart.
+            guard case .message(let message, _) = step, messages.entry(message.sequence) != nil else { continue }
+            settled.insert(message.sequence)
+            while let head = messages.firstEntry, settled.remove(head.sequence) != nil { dropFirst(of: messages) }
+        }
+        node.rollForward.note(self)
+        guard end == steps.count else { return phase = .settling(next: end) }
+        // Remove a manifest after its messages, but keep the last manifest until there is a newer one: it holds the last
+        // number.
+        while manifests.readyCount > 1, let manifest = manifests.firstEntry, manifest.sequence <= done,
+            messages.firstEntry.map({ $0.sequence > manifest.sequence }) ?? true
+        {
+            dropFirst(of: manifests)
+        }
+        steps = []
+    }
+
+    private func dropFirst(of queue: ClassicQueue) {
+        if let entry = queue.removeFirst() { node.drop(entry, of: queue.queue) }
+    }
+}

@@ -1,0 +1,145 @@
+internal import Synchronization
+internal import WarrenPOSIX
+
+/// The data directory of a cluster, which holds one for each of its nodes.
+///
+///     cluster   the number of nodes, which never changes; followed by "begins" until all have a journal
+///     lock      held as long as a process uses it
+///     NAME      the directory of a node
+public final class ClusterDirectory: Sendable {
+    /// Where it is.
+    public let path: String
+    /// The names of the nodes' directories.
+    public let members: [String]
+    private let lock: Int32
+    /// Whether all nodes have had a journal. After an interrupted first start some have none.
+    private let hasBegun: Mutex<Bool>
+    /// Nodes whose journals were gone when the directory was opened, and those that have been asked about since.
+    private let first = Mutex<(lost: [String], asked: Set<String>)>(([], []))
+
+    /// Opens a cluster's directory for this process alone, and makes it if there is none. `members` are the names of
+    /// the nodes' directories.
+    /// - Throws: If the directory cannot be used, is in use, holds something else, or if half of the nodes or more have
+    ///   lost their journals; its contents are then left unchanged.
+    public init(path: String, members: [String]) throws(StorageError) {
+        self.path = path
+        self.members = members
+        let nodes = members.count
+        let contents = try Self.contents(path)
+        hasBegun = Mutex(contents?.hasBegun ?? false)
+        let known = contents?.nodes
+        if let known, known != nodes {
+            throw StorageError(
+                "\(path) holds a cluster of \(known) nodes, not of \(nodes). Start it with --nodes \(known), or choose another "
+                    + "directory with --data.")
+        }
+        if known == nil { try Self.checkIsFree(path) }
+        try DataDirectory.make(path)
+        let name = path + "/lock"
+        let file = try SystemCall.open(name, O_RDWR | O_CREAT, doing: "opened")
+        guard flock(file, LOCK_EX | LOCK_NB) == 0 else {
+            SystemCall.close(file)
+            throw StorageError("\(path) is in use. Stop who uses it first, or choose another directory with --data.")
+        }
+        lock = file
+        do throws(StorageError) {
+            guard known == nil else {
+                try noteBeginning()
+                try checkMajority()
+                var lost: [String] = []
+                for member in members where try lacksJournal(member) { lost.append(member) }
+                first.withLock { [lost] first in first.lost = lost }
+                return
+            }
+            try SystemCall.replace(Self.fileName(path), with: "\(nodes)\n\(Self.beginning)\n", in: path)
+        } catch {
+            SystemCall.close(file)
+            throw error
+        }
+    }
+
+    deinit {
+        // See `DataDirectory`.
+        flock(lock, LOCK_UN)
+        SystemCall.close(lock)
+    }
+
+    /// Notes that all nodes have a journal, if they do: one that is missing later has been lost. To be called once all
+    /// nodes serve.
+    /// - Throws: The system's error.
+    public func noteBeginning() throws(StorageError) {
+        guard !hasBegun.withLock({ $0 }), try journals().count == members.count else { return }
+        try SystemCall.replace(Self.fileName(path), with: "\(members.count)\n", in: path)
+        hasBegun.withLock { $0 = true }
+    }
+
+    /// The directory of a node.
+    public func path(of node: String) -> String { path + "/" + node }
+
+    /// Whether a node has lost its journal: it has none, while more than half of all nodes have one. So it has
+    /// forgotten what it promised to the others.
+    ///
+    /// The first answer about a node is from when the directory was opened: other nodes may have begun to write since.
+    /// - Throws: If a directory cannot be read.
+    public func hasLostJournal(of node: String) throws(StorageError) -> Bool {
+        let known = first.withLock { first in
+            first.asked.insert(node).inserted ? first.lost.contains(node) : nil
+        }
+        if let known { return known }
+        return try lacksJournal(node)
+    }
+
+    private func lacksJournal(_ node: String) throws(StorageError) -> Bool {
+        guard hasBegun.withLock({ $0 }) else { return false }
+        let whole = try journals()
+        return !whole.contains(node) && 2 * whole.count > members.count
+    }
+
+    /// The nodes that have a journal.
+    private func journals() throws(StorageError) -> [String] {
+        var found: [String] = []
+        for member in members where SystemCall.exists(path(of: member)) {
+            if try DataDirectory.hasJournal(in: path(of: member)) { found.append(member) }
+        }
+        return found
+    }
+
+    private func checkMajority() throws(StorageError) {
+        guard hasBegun.withLock({ $0 }) else { return }
+        let whole = try journals()
+        guard 2 * whole.count <= members.count else { return }
+        let missing = members.filter { !whole.contains($0) }.joined(separator: ", ")
+        throw StorageError(
+            "\(path) has no journal of \(missing), so most of what the cluster has agreed upon may be gone. Restore what is "
+                + "missing from a copy; of a cluster that was never used, remove the directory.")
+    }
+
+    private static func fileName(_ path: String) -> String { path + "/cluster" }
+    private static let beginning = "begins"
+
+    /// The number of nodes that a directory names, and whether all have had a journal; nil if it is not a cluster's
+    /// directory.
+    static func contents(_ path: String) throws(StorageError) -> (nodes: Int, hasBegun: Bool)? {
+        let name = fileName(path)
+        guard SystemCall.exists(name) else { return nil }
+        let text = String(decoding: try SystemCall.read(name), as: UTF8.self)
+        let words = text.split(whereSeparator: \.isWhitespace)
+        guard let count = words.first.flatMap({ Int($0) }), count > 1, words.dropFirst().allSatisfy({ $0 == beginning })
+        else {
+            throw StorageError(
+                "\(name) does not hold the number of a cluster's nodes. Restore it, or choose another directory with --data."
+            )
+        }
+        return (count, words.count == 1)
+    }
+
+    /// Refuses the directory of a single node.
+    private static func checkIsFree(_ path: String) throws(StorageError) {
+        guard SystemCall.exists(path) else { return }
+        let hasJournal = try !DataDirectory.segments(in: path).isEmpty
+        guard hasJournal || SystemCall.exists(path + "/format") else { return }
+        throw StorageError(
+            "\(path) holds what one node alone keeps. Start it with --nodes 1, or choose another directory for the cluster with "
+                + "--data.")
+    }
+}

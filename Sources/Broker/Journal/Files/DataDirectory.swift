@@ -1,0 +1,235 @@
+internal import WarrenPOSIX
+
+/// A node's data directory: its lock, the version of its format, its segments.
+///
+///     lock              held as long as a node uses the directory; contains its process id
+///     format            the version of the directory's format
+///     00000001.journal  segments by number
+///     prepared          room for the next segment, filled with zeros
+///     incarnation       only of a cluster member: the number of its last start
+public final class DataDirectory: Sendable {
+    /// The version of the format that this program writes and reads.
+    public static let format = 6
+
+    /// Where it is.
+    public let path: String
+    private let lock: Int32
+
+    /// Opens a directory for this process alone, and makes it if there is none: a single node's or, if `isMember`, a
+    /// cluster member's.
+    /// - Throws: If the directory cannot be used, is in use, was written by a newer program, or is of the other kind.
+    public init(path: String, isMember: Bool = false) throws(StorageError) {
+        self.path = path
+        if isMember { try Self.checkIsMember(path) } else { try Self.checkIsAlone(path) }
+        try Self.make(path)
+        let name = path + "/lock"
+        let file = try SystemCall.open(name, O_RDWR | O_CREAT, doing: "opened")
+        guard flock(file, LOCK_EX | LOCK_NB) == 0 else {
+            let holder = (try? SystemCall.read(name)).map { String(decoding: $0, as: UTF8.self) } ?? ""
+            close(file)
+            throw StorageError(
+                "\(path) is in use by process \(holder.isEmpty ? "?" : holder). Stop it first, or choose another directory "
+                    + "with --data.")
+        }
+        lock = file
+        do throws(StorageError) {
+            ftruncate(file, 0)
+            try Array("\(getpid())".utf8).withUnsafeBufferPointer { bytes throws(StorageError) in
+                try SystemCall.write(UnsafeRawBufferPointer(bytes), to: file, at: 0, name)
+            }
+            try checkFormat()
+        } catch {
+            close(file)
+            throw error
+        }
+    }
+
+    deinit {
+        // Closing alone leaves the lock with a child process that another thread is just starting.
+        release()
+        close(lock)
+    }
+
+    /// Unlocks the directory for other processes, even if this object is still in use.
+    func release() { flock(lock, LOCK_UN) }
+
+    static func make(_ path: String) throws(StorageError) {
+        var prefix = path.hasPrefix("/") ? "" : "."
+        for part in path.split(separator: "/") {
+            let parent = prefix + "/"
+            prefix = parent + part
+            if mkdir(prefix, 0o700) == 0 {
+                // A loss of power must not take the new directory with all that it will hold.
+                try SystemCall.syncDirectory(parent)
+            } else if errno != EEXIST {
+                throw SystemCall.error("made", prefix)
+            }
+        }
+    }
+
+    private func checkFormat() throws(StorageError) {
+        let name = path + "/format"
+        if SystemCall.exists(name) {
+            let text = String(decoding: try SystemCall.read(name), as: UTF8.self)
+            guard let version = Int(text.filter { !$0.isWhitespace }) else {
+                throw StorageError("\(name) does not hold a version. Choose another directory with --data.")
+            }
+            guard version <= Self.format else {
+                throw StorageError(
+                    "\(path) was written by a newer Warren (format \(version), this one knows \(Self.format)). Use that one, "
+                        + "or choose another directory with --data.")
+            }
+            // This program reads the older format. An older program must not read what is written from now on.
+            if version < Self.format { try SystemCall.replace(name, with: "\(Self.format)\n", in: path) }
+            return
+        }
+        guard try segments().isEmpty else {
+            throw StorageError("\(path) holds segments but no format. Choose another directory with --data.")
+        }
+        try SystemCall.replace(name, with: "\(Self.format)\n", in: path)
+    }
+
+    /// Free bytes in the file system for this user; nil if unknown.
+    var freeBytes: Int? {
+        var figures = statvfs()
+        guard statvfs(path, &figures) == 0 else { return nil }
+        return Int(clamping: UInt64(figures.f_bavail) &* UInt64(figures.f_frsize))
+    }
+
+    /// The file of a segment.
+    func file(of segment: UInt64) -> String { Self.file(of: segment, in: path) }
+
+    private static func file(of segment: UInt64, in path: String) -> String {
+        let digits = String(segment)
+        return path + "/" + String(repeating: "0", count: max(0, 8 - digits.count)) + digits + ".journal"
+    }
+
+    /// The numbers of the segments there are, ascending.
+    func segments() throws(StorageError) -> [UInt64] { try Self.segments(in: path) }
+
+    static func segments(in path: String) throws(StorageError) -> [UInt64] {
+        guard let directory = opendir(path) else { throw SystemCall.error("listed", path) }
+        defer { closedir(directory) }
+        var numbers: [UInt64] = []
+        while true {
+            errno = 0
+            guard let entry = readdir(directory) else { break }
+            let name = withUnsafePointer(to: &entry.pointee.d_name) {
+                $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
+            }
+            if name.hasSuffix(".journal"), let number = UInt64(name.dropLast(8)) { numbers.append(number) }
+        }
+        // An error is not the end: the segments that were not listed would be overwritten.
+        if errno != 0 { throw SystemCall.error("listed", path) }
+        return numbers.sorted()
+    }
+
+    /// Whether a directory holds at least one whole batch. A segment's file is made before its first batch is written, and
+    /// that write may have failed.
+    static func hasJournal(in path: String) throws(StorageError) -> Bool {
+        for segment in try segments(in: path) {
+            let name = file(of: segment, in: path)
+            // The beginning is usually enough: a segment is large.
+            for limit in [1 << 20, Int.max] {
+                let bytes: [UInt8]
+                do throws(StorageError) {
+                    bytes = try SystemCall.read(name, atMost: limit)
+                } catch {
+                    // A running node may have removed the segment by now. Then it has a later one.
+                    guard !SystemCall.exists(name) else { throw error }
+                    break
+                }
+                var reader = JournalReader(salvages: true)
+                let whole = bytes.withUnsafeBytes { try? reader.read(segment: segment, $0) { _ in } }
+                if whole ?? 0 > 0 { return true }
+            }
+        }
+        return false
+    }
+
+    /// How far reading has come.
+    public struct Progress: Hashable, Sendable {
+        /// Segments read.
+        public var segments: Int
+        /// Segments there are.
+        public var total: Int
+    }
+
+    /// Reads the whole journal, oldest records first, and cuts off an incomplete batch at its end, so that the journal
+    /// can go on. All that was read is on the disk afterwards. Throws if bytes are damaged, with their place; `salvages`
+    /// leaves them out instead.
+    public func recover(
+        salvages: Bool = false, progress: (Progress) -> Void = { _ in }, _ visit: (JournalRecord) -> Void
+    ) throws(StorageError) -> RecoveredJournal {
+        var reader = JournalReader(salvages: salvages)
+        let numbers = try segments()
+        // Files to be cut once the whole journal has been read: prepared room, and torn ends.
+        var rooms: [(name: String, whole: Int)] = []
+        var torn: [(name: String, whole: Int)] = []
+        for (place, number) in numbers.enumerated() {
+            progress(Progress(segments: place, total: numbers.count))
+            let name = file(of: number)
+            let bytes = try SystemCall.read(name)
+            let whole: Int
+            do throws(JournalDamage) {
+                whole = try bytes.withUnsafeBufferPointer { bytes throws(JournalDamage) in
+                    try reader.read(segment: number, UnsafeRawBufferPointer(bytes), visit)
+                }
+            } catch {
+                throw damaged(error)
+            }
+            // Unreadable bytes are a torn end only if no whole batch follows them. Otherwise they are damage, which is
+            // not cut off, so that the next start finds it too.
+            if whole > 0 { torn.removeAll() }
+            guard whole < bytes.count else { continue }
+            if bytes.withUnsafeBytes({ JournalReader.isZero($0, from: whole) }) {
+                rooms.append((name, whole))
+            } else {
+                torn.append((name, whole))
+            }
+        }
+        progress(Progress(segments: numbers.count, total: numbers.count))
+        var recovered: RecoveredJournal
+        do throws(JournalDamage) {
+            recovered = try reader.finish()
+        } catch {
+            throw damaged(error)
+        }
+        // A new journal begins at a random position; see `JournalReader.nextBatch`. Positions stay below 2^62.
+        if recovered.end == .zero { recovered.end = JournalPosition(UInt64.random(in: 0..<1 << 60)) }
+        for (name, whole) in rooms + torn { try cut(name, to: whole) }
+        // The last process may have ended before it had synced what it wrote, or may have synced nothing at all. From now
+        // on all of it counts as durable.
+        for number in numbers { try sync(file(of: number)) }
+        try SystemCall.syncDirectory(path)
+        return recovered
+    }
+
+    /// The error message for damage in the journal.
+    func damaged(_ damage: JournalDamage) -> StorageError {
+        StorageError(
+            "\(file(of: damage.segment)) is damaged at byte \(damage.offset): \(damage.reason). Nothing was changed. Restore "
+                + "\(path) from a copy, or start with --salvage to go on without what cannot be read.")
+    }
+
+    /// The error message for a lost journal.
+    public var isGone: StorageError {
+        StorageError(
+            "\(path) holds no journal, though the rest of the cluster has been used. Restore it from a copy, or start with "
+                + "--salvage: the node begins anew with what was agreed upon, and without what was in classic queues on it."
+        )
+    }
+
+    /// Cuts off what follows the last whole batch: a torn batch must not come before what is written from now on.
+    private func cut(_ name: String, to count: Int) throws(StorageError) {
+        let file = try SystemCall.open(name, O_WRONLY, doing: "cut")
+        defer { close(file) }
+        if ftruncate(file, off_t(count)) < 0 { throw SystemCall.error("cut", name) }
+    }
+
+    private func sync(_ name: String) throws(StorageError) {
+        let file = try SystemCall.open(name, O_WRONLY, doing: "synced")
+        defer { close(file) }
+        try SystemCall.sync(file, name)
+    }
+}

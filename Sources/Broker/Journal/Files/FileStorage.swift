@@ -1,0 +1,218 @@
+internal import Synchronization
+internal import WarrenPOSIX
+
+/// Keeps a journal's segments in files. One thread writes and syncs the batches, another reads records back, and a
+/// third prepares the next segment.
+///
+/// Everything but the threads' work happens on the owner's loop.
+public final class FileStorage: Storage, @unchecked Sendable {
+    /// When a batch counts as durable.
+    public enum Sync: String, Sendable, CaseIterable {
+        /// Once the disk has it: it survives a loss of power.
+        case always
+        /// Once the system has it: it survives the end of the process, not of the machine.
+        case os
+    }
+
+    private let directory: DataDirectory
+    private let sync: Sync
+    private let roomBytes: Int
+    private let post: @Sendable (@escaping @Sendable () -> Void) -> Void
+    private let writer = WorkerThread(name: "journal")
+    private let reader = WorkerThread(name: "journal reading")
+    private let preparer = WorkerThread(name: "journal room")
+
+    /// Only touched on the loop.
+    private var waiting: ((StorageError?) -> Void)?
+
+    /// Whether the owner has gone: nothing is written or answered any more.
+    private let isAbandoned = Atomic(false)
+
+    /// Only touched on the writer's thread, and after its end.
+    private var file: Int32 = -1
+    private var fileName = ""
+    private var failure: StorageError?
+    var unsynced: UnsyncedBytes
+
+    /// Only touched on the reader's thread.
+    private let opened: SegmentFiles
+
+    /// Keeps the journal in a directory. `post` runs its closure on the owner's loop. `roomBytes` are prepared ahead
+    /// for the next segment.
+    public init(
+        _ directory: DataDirectory, sync: Sync, roomBytes: Int = room(for: Journal.segmentBytes),
+        post: @escaping @Sendable (@escaping @Sendable () -> Void) -> Void
+    ) {
+        self.directory = directory
+        self.sync = sync
+        self.roomBytes = roomBytes
+        self.post = post
+        opened = SegmentFiles(directory)
+        unsynced = UnsyncedBytes(syncs: sync == .always)
+        prepare()
+    }
+
+    /// Files keep the bytes.
+    public var keepsBytes: Bool { true }
+
+    /// Free bytes in the file system for this user.
+    public var freeBytes: Int? { directory.freeBytes }
+
+    /// Writes and syncs on a thread of its own.
+    public func write(_ batch: JournalBatch, completed: @escaping (StorageError?) -> Void) {
+        waiting = completed
+        writer.run { [self] in
+            let error = carryOut(batch)
+            post { [self] in
+                let completed = waiting
+                waiting = nil
+                if !hasEnded { completed?(error) }
+            }
+        }
+    }
+
+    /// Removes the segment's file off the loop, after the reads that were requested before.
+    public func remove(segment: UInt64) { reader.run { [opened] in opened.remove(segment) } }
+
+    /// Reads on a thread of its own.
+    public func fetch(_ fetch: JournalFetch, completed: @escaping () -> Void) {
+        read(completed) { [opened, directory] in
+            fetch.carryOut(
+                { (segment, offset, target) throws(StorageError) in try opened.read(segment, offset, target) },
+                describe: directory.damaged)
+        }
+    }
+
+    /// Reads on a thread of its own.
+    public func read(_ contents: SegmentContents, byteCount: Int, completed: @escaping () -> Void) {
+        read(completed) { [opened, directory] in
+            contents.carryOut(
+                { () throws(StorageError) in try opened.readAll(contents.segment, byteCount) },
+                describe: directory.damaged)
+        }
+    }
+
+    private func read(_ completed: @escaping () -> Void, _ work: @escaping @Sendable () -> Void) {
+        let onLoop = LoopCallback(completed)
+        reader.run { [post] in
+            work()
+            post { [self] in
+                if !hasEnded { onLoop.call() }
+            }
+        }
+    }
+
+    private var hasEnded: Bool { isAbandoned.load(ordering: .acquiring) }
+
+    /// Stops all writes and callbacks, because the owner has gone. To be called on the owner's loop.
+    public func abandon() {
+        isAbandoned.store(true, ordering: .releasing)
+        waiting = nil
+    }
+
+    /// Waits until all batches have been written, and closes the files. Blocks; nothing may be written afterwards.
+    public func close() {
+        writer.stop()
+        reader.stop()
+        preparer.stop()
+        if file >= 0 { closeFile() }
+        directory.release()
+    }
+
+    /// Ends as in a crash of the process: bytes that the system has are kept, all others are lost. Blocks.
+    public func crash() {
+        isAbandoned.store(true, ordering: .releasing)
+        close()
+    }
+
+    /// Ends as in a loss of power: bytes that were not synced are lost too, except at most `torn` bytes of the batch
+    /// that was being written. Blocks.
+    /// - Throws: The system's error.
+    public func losePower(torn: Int) throws(StorageError) {
+        isAbandoned.store(true, ordering: .releasing)
+        for worker in [writer, reader, preparer] { worker.stop() }
+        if file >= 0 { closeFile() }
+        defer { directory.release() }
+        try unsynced.lose(in: directory, keeping: torn)
+    }
+
+    // MARK: On the writer's thread
+
+    private func carryOut(_ batch: JournalBatch) -> StorageError? {
+        if let failure { return failure }
+        if hasEnded { return nil }
+        batch.seal()
+        do throws(StorageError) {
+            if batch.offset == 0 { try begin(segment: batch.segment) }
+            unsynced.written(batch.segment, batch.offset..<batch.offset + batch.byteCount)
+            try SystemCall.write(batch.bytes, to: file, at: batch.offset, fileName)
+            // After `crash` or `losePower` nothing is synced.
+            if sync == .always, !hasEnded {
+                try SystemCall.sync(file, fileName)
+                unsynced.synced()
+            }
+            return nil
+        } catch {
+            failure = error
+            return error
+        }
+    }
+
+    private func begin(segment: UInt64) throws(StorageError) {
+        if file >= 0 { closeFile() }
+        fileName = directory.file(of: segment)
+        // The prepared file becomes the segment. If it is not ready, the segment is a new file that grows.
+        if rename(preparedName, fileName) < 0 {
+            file = try SystemCall.open(fileName, O_RDWR | O_CREAT | O_EXCL, doing: "made")
+        } else {
+            file = try SystemCall.open(fileName, O_RDWR, doing: "opened")
+        }
+        if sync == .always { try SystemCall.syncDirectory(directory.path) }
+        prepare()
+    }
+
+    private func closeFile() {
+        SystemCall.close(file)
+        file = -1
+    }
+
+    // MARK: Room
+
+    /// The bytes to prepare for a segment. Its last batch ends behind its limit.
+    public static func room(for segmentBytes: Int) -> Int { segmentBytes + segmentBytes / 32 }
+
+    private var preparedName: String { directory.path + "/prepared" }
+
+    /// Room is prepared only while the disk has so many times as much free: the other nodes of a cluster prepare theirs at
+    /// the same moment, and a write that finds the disk full ends its node.
+    private static let plenty = 16
+
+    /// Fills a file with zeros for the next segment: writing into existing blocks costs the disk half as much as making
+    /// a file grow. If this fails, or little room is left on the disk, the segment is a file that grows.
+    private func prepare() {
+        let (name, draft) = (preparedName, preparedName + ".new")
+        let (directory, sync, roomBytes) = (directory, sync, roomBytes)
+        preparer.run {
+            guard access(name, F_OK) != 0, directory.freeBytes.map({ $0 / Self.plenty >= roomBytes }) ?? true,
+                let file = try? SystemCall.open(draft, O_WRONLY | O_CREAT, doing: "made")
+            else { return }
+            let zeros = [UInt8](repeating: 0, count: min(roomBytes, 1 << 20))
+            var isWhole = true
+            for place in stride(from: 0, to: roomBytes, by: zeros.count) where isWhole {
+                let written: Void? = zeros.prefix(roomBytes - place).withUnsafeBytes {
+                    try? SystemCall.write($0, to: file, at: place, draft)
+                }
+                isWhole = written != nil
+            }
+            if sync == .always { isWhole = isWhole && (try? SystemCall.sync(file, draft)) != nil }
+            SystemCall.close(file)
+            if isWhole { rename(draft, name) } else { unlink(draft) }
+        }
+    }
+}
+
+/// A callback that passes through another thread, and is called on the owner's loop.
+private struct LoopCallback: @unchecked Sendable {
+    let call: () -> Void
+    init(_ call: @escaping () -> Void) { self.call = call }
+}

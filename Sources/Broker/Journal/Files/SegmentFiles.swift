@@ -1,0 +1,72 @@
+internal import WarrenPOSIX
+
+/// Reads and deletes the files of segments. The most recently used ones stay open. Belongs to one thread.
+final class SegmentFiles: @unchecked Sendable {
+    /// Most files that stay open.
+    private static let count = 16
+    private let directory: DataDirectory
+    /// The most recently used last.
+    private var files: [(segment: UInt64, file: Int32)] = []
+    /// Segments whose files are to be removed, the oldest first.
+    private var unneeded: [UInt64] = []
+
+    init(_ directory: DataDirectory) { self.directory = directory }
+
+    deinit {
+        for (_, file) in files { SystemCall.close(file) }
+    }
+
+    /// Fills a buffer from an offset in a segment; returns the number of bytes read.
+    func read(
+        _ segment: UInt64, _ offset: Int, _ target: UnsafeMutableRawBufferPointer
+    ) throws(StorageError) -> Int {
+        try SystemCall.read(try file(of: segment), at: offset, into: target, directory.file(of: segment))
+    }
+
+    /// Reads up to `count` bytes from a segment's beginning, and closes the file: it is read only once.
+    func readAll(_ segment: UInt64, _ count: Int) throws(StorageError) -> [UInt8] {
+        var bytes = [UInt8](repeating: 0, count: count)
+        let file = try file(of: segment)
+        defer { close(segment) }
+        var failure: StorageError?
+        let filled = bytes.withUnsafeMutableBytes { target -> Int in
+            do throws(StorageError) {
+                return try SystemCall.read(file, at: 0, into: target, directory.file(of: segment))
+            } catch {
+                failure = error
+                return 0
+            }
+        }
+        if let failure { throw failure }
+        return filled == count ? bytes : Array(bytes[..<filled])
+    }
+
+    private func file(of segment: UInt64) throws(StorageError) -> Int32 {
+        if let place = files.firstIndex(where: { $0.segment == segment }) {
+            let found = files.remove(at: place)
+            files.append(found)
+            return found.file
+        }
+        let file = try SystemCall.open(directory.file(of: segment), O_RDONLY, doing: "read")
+        if files.count == Self.count { SystemCall.close(files.removeFirst().file) }
+        files.append((segment, file))
+        return file
+    }
+
+    /// Removes a segment's file; the oldest segment must come first. If the system refuses, the file stays until the next
+    /// removal, and later ones with it: a segment that is missing between others is damage for the next start.
+    func remove(_ segment: UInt64) {
+        unneeded.append(segment)
+        while let oldest = unneeded.first {
+            // While the file is open, its disk space is not free.
+            close(oldest)
+            guard unlink(directory.file(of: oldest)) == 0 || errno == ENOENT else { return }
+            unneeded.removeFirst()
+        }
+    }
+
+    private func close(_ segment: UInt64) {
+        guard let place = files.firstIndex(where: { $0.segment == segment }) else { return }
+        SystemCall.close(files.remove(at: place).file)
+    }
+}

@@ -1,0 +1,229 @@
+internal import WarrenBasics
+
+/// The state of a journal after it has been read.
+public struct RecoveredJournal: Hashable, Sendable {
+    /// The position behind the last whole batch.
+    public var end = JournalPosition.zero
+    /// The segment with the highest number; 0 where there is none.
+    public var lastSegment: UInt64 = 0
+    /// The sequence of the next batch.
+    public var nextSequence: UInt64 = 1
+    /// Bytes in use of each segment, by number.
+    public var segments: [SegmentSize] = []
+    /// Damaged places that were left out, if that was allowed.
+    public var damage: [JournalDamage] = []
+
+    /// A journal that has not begun.
+    public init() {}
+}
+
+/// A segment and the bytes in use of it.
+public struct SegmentSize: Hashable, Sendable {
+    /// Segments are numbered from 1.
+    public var segment: UInt64
+    /// Bytes in use.
+    public var bytes: Int
+
+    /// A segment of so many bytes.
+    public init(segment: UInt64, bytes: Int) {
+        self.segment = segment
+        self.bytes = bytes
+    }
+}
+
+/// A place where durable bytes differ from what was written.
+public struct JournalDamage: Error, Hashable, Sendable, CustomStringConvertible {
+    /// The number of the damaged segment; 0 if the whole journal is gone.
+    public var segment: UInt64
+    /// The first byte of the batch that cannot be read.
+    public var offset: Int
+    /// What is wrong with the batch.
+    public var reason: String
+
+    /// What is wrong, and where.
+    public init(segment: UInt64, offset: Int, reason: String) {
+        self.segment = segment
+        self.offset = offset
+        self.reason = reason
+    }
+
+    /// The journal is missing, although there was one.
+    public static let gone = JournalDamage(segment: 0, offset: 0, reason: "the journal is gone")
+
+    /// The reason, with its place if there is one.
+    public var description: String { segment == 0 ? reason : "segment \(segment), offset \(offset): \(reason)" }
+}
+
+/// One record as it is read.
+public struct JournalRecord {
+    /// The record's kind, as numbered by the journal's owner.
+    public let kind: UInt8
+    /// Valid during the call.
+    public let payload: UnsafeRawBufferPointer
+    /// The segment and the offset of the record's header.
+    public let location: JournalLocation
+}
+
+extension JournalRecord {
+    /// The record at an offset in the bytes of a segment; nil if the bytes end too early.
+    init?(in bytes: UnsafeRawBufferPointer, at offset: Int, of segment: UInt64) {
+        var reader = ByteReader(bytes, at: offset + RecordHeader.byteCount)
+        guard let header = RecordHeader(bytes, at: offset), let payload = reader.bytes(header.payloadBytes) else {
+            return nil
+        }
+        self.init(kind: header.kind, payload: payload, location: JournalLocation(segment: segment, offset: offset))
+    }
+}
+
+/// Reads segments in order and gives out their records. It takes only bytes, so that tests can try any.
+///
+/// A batch is written only when all before it are durable. So unreadable bytes with no whole batch behind them are the
+/// torn end of the journal. They are damage if a whole batch follows, or if a batch says that more was durable.
+public struct JournalReader {
+    private(set) var recovered = RecoveredJournal()
+    private let salvages: Bool
+    /// The place from which the journal cannot be read: its torn end, unless a whole batch follows.
+    private var torn: JournalDamage?
+    /// The position at which the next batch begins; nil if something before it is missing.
+    private var expected: UInt64?
+    private var highestDurable: UInt64 = 0
+    private var isFirst = true
+
+    /// Makes a reader that stops at damage, or with `salvages` leaves it out.
+    public init(salvages: Bool = false) { self.salvages = salvages }
+
+    /// Reads the next segment; numbers ascend. Returns the length of its readable part: the rest is to be cut off once
+    /// everything has been read.
+    /// - Throws: If durable bytes are damaged.
+    public mutating func read(
+        segment: UInt64, _ bytes: UnsafeRawBufferPointer, _ visit: (JournalRecord) -> Void
+    ) throws(JournalDamage) -> Int {
+        if segment != recovered.lastSegment &+ 1 { expected = nil }
+        var offset = 0
+        var whole = 0
+        while offset < bytes.count {
+            let problem: String
+            switch batch(at: offset, of: bytes, segment) {
+            case .whole(let header):
+                try follow(header, segment, offset)
+                records(of: header, at: offset, of: bytes, segment, visit)
+                offset += header.batchBytes
+                whole = offset
+                continue
+            case .none(let reason): problem = reason
+            }
+            // A rest of zeros is prepared room that was never used.
+            if Self.isZero(bytes, from: offset) { break }
+            let damage = JournalDamage(segment: segment, offset: offset, reason: problem)
+            guard let next = nextBatch(after: offset, of: bytes, segment) else {
+                if torn == nil { torn = damage }
+                expected = nil
+                break
+            }
+            guard salvages else { throw damage }
+            recovered.damage.append(damage)
+            offset = next
+        }
+        recovered.lastSegment = segment
+        recovered.segments.append(SegmentSize(segment: segment, bytes: whole))
+        return whole
+    }
+
+    /// The result once all segments have been read.
+    /// - Throws: If more was durable than could be read.
+    public mutating func finish() throws(JournalDamage) -> RecoveredJournal {
+        if highestDurable > recovered.end.rawValue {
+            let damage =
+                torn
+                ?? JournalDamage(segment: recovered.lastSegment, offset: 0, reason: "the end of the journal is missing")
+            guard salvages else { throw damage }
+            recovered.damage.append(damage)
+        }
+        return recovered
+    }
+
+    private enum Found {
+        case whole(BatchHeader)
+        case none(String)
+    }
+
+    private func batch(at offset: Int, of bytes: UnsafeRawBufferPointer, _ segment: UInt64) -> Found {
+        guard bytes.count - offset >= BatchHeader.byteCount else { return .none("less than a batch's header") }
+        guard let header = BatchHeader(bytes, at: offset) else { return .none("no batch begins here") }
+        let size = header.batchBytes
+        guard size >= BatchHeader.byteCount, size % 8 == 0, size <= bytes.count - offset else {
+            return .none("a batch of \(size) bytes where there are \(bytes.count - offset)")
+        }
+        let batch = UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + size])
+        guard BatchHeader.checksum(ofBatch: batch) == header.checksum else { return .none("the checksum is wrong") }
+        // No journal reaches such counts, and adding to them could overflow.
+        guard header.sequence >> 62 == 0, header.position >> 62 == 0 else {
+            return .none("a batch with impossible counts")
+        }
+        guard header.segment == segment else { return .none("a batch of segment \(header.segment)") }
+        return .whole(header)
+    }
+
+    /// Checks that a batch follows the one before.
+    private mutating func follow(_ header: BatchHeader, _ segment: UInt64, _ offset: Int) throws(JournalDamage) {
+        if let torn {
+            guard salvages else { throw torn }
+            recovered.damage.append(torn)
+            self.torn = nil
+        } else if !isFirst, header.sequence != recovered.nextSequence, recovered.damage.last?.segment != segment {
+            let damage = JournalDamage(
+                segment: segment, offset: offset,
+                reason:
+                    "batch \(header.sequence) where \(recovered.nextSequence) should be: something between is missing")
+            guard salvages else { throw damage }
+            recovered.damage.append(damage)
+        }
+        isFirst = false
+        recovered.nextSequence = header.sequence &+ 1
+        recovered.end = JournalPosition(header.position &+ UInt64(header.batchBytes))
+        expected = recovered.end.rawValue
+        highestDurable = max(highestDurable, header.durable)
+    }
+
+    private func records(
+        of header: BatchHeader, at offset: Int, of bytes: UnsafeRawBufferPointer, _ segment: UInt64,
+        _ visit: (JournalRecord) -> Void
+    ) {
+        var place = offset + BatchHeader.byteCount
+        let throughBatch = UnsafeRawBufferPointer(rebasing: bytes[..<(offset + header.batchBytes)])
+        for _ in 0..<header.recordCount {
+            guard let record = JournalRecord(in: throughBatch, at: place, of: segment) else { return }
+            visit(record)
+            place += RecordHeader(payloadBytes: record.payload.count, kind: record.kind).recordBytes
+        }
+    }
+
+    /// The next whole batch of the segment behind a place.
+    ///
+    /// A client's message may hold bytes that look like a batch. So a batch counts only if it names its own position in
+    /// the journal, which no client knows, because a journal begins at a random one. Other places cost no checksum.
+    private func nextBatch(after offset: Int, of bytes: UnsafeRawBufferPointer, _ segment: UInt64) -> Int? {
+        var place = offset + 8
+        while place + BatchHeader.byteCount <= bytes.count {
+            if let header = BatchHeader(bytes, at: place),
+                expected.map({ header.position == $0 &+ UInt64(place - offset) }) ?? true,
+                case .whole = batch(at: place, of: bytes, segment)
+            {
+                return place
+            }
+            place += 8
+        }
+        return nil
+    }
+
+    /// Whether there are nothing but zeros from a place on.
+    static func isZero(_ bytes: UnsafeRawBufferPointer, from offset: Int) -> Bool {
+        var place = offset
+        // Word by word, because prepared room is megabytes of zeros.
+        while place + 8 <= bytes.count {
+            if bytes.loadUnaligned(fromByteOffset: place, as: UInt64.self) != 0 { return false }
+            place += 8
+        }
+        return bytes[place...].allSatisfy { $0 == 0 }
+    }
+}

@@ -1,0 +1,33 @@
+internal import Dispatch
+internal import Synchronization
+internal import WarrenEngine
+internal import WarrenManagementModel
+
+/// Events of a cluster's nodes and links, as seen from outside the nodes.
+final class ClusterEvents: Sendable {
+    private let events = Mutex<[ClusterTimeline.Event]>([])
+    /// Most events kept; the oldest is dropped first.
+    private static let maxCount = 1024
+
+    /// The time on the clock of all nodes.
+    static var now: Instant { Instant(nanoseconds: DispatchTime.now().uptimeNanoseconds) }
+
+    /// Records an event that happens now.
+    func note(
+        _ kind: ClusterTimeline.Event.Kind, _ node: String, fault: Fault? = nil, isInjected: Bool = false,
+        text: String = ""
+    ) {
+        let event = ClusterTimeline.Event(
+            at: Self.now.milliseconds, kind: kind, node: node, fault: fault, isInjected: isInjected || fault != nil,
+            text: text)
+        events.withLock { events in
+            if events.count == Self.maxCount { events.removeFirst() }
+            events.append(event)
+        }
+    }
+
+    /// Events since a moment, oldest first.
+    func since(_ start: Instant) -> [ClusterTimeline.Event] {
+        events.withLock { $0.filter { $0.at >= start.milliseconds } }
+    }
+}

@@ -1,0 +1,86 @@
+internal import NIOCore
+internal import WarrenAMQPServer
+internal import WarrenManagementModel
+internal import WarrenServerTLS
+
+/// A port that belongs to a node of a cluster, open or not.
+struct NodePort: Sendable {
+    let reserved: ReservedPort
+    /// Nil for plain AMQP.
+    let tls: ServerTLS?
+
+    var isEncrypted: Bool { tls != nil }
+    /// "HOST:PORT".
+    var address: String { "\(reserved.host):\(reserved.port)".bracketingHost }
+}
+
+/// An AMQP port of a node of a cluster: open while the node serves. On the node's loop only.
+///
+/// While the node does not serve, its port is closed: connections are refused at once, and clients go on to the next
+/// node. Accepting and then closing them would look like a faulty broker.
+final class ClusterListener {
+    private let port: NodePort
+    private let eventLoop: any EventLoop
+    private var channel: (any NIOCore.Channel)?
+    private var isOpening = false
+    /// The driver whose connections come in; nil while the port is to be closed.
+    private var driver: NodeDriver?
+    /// Called after the port was opened or closed, or could not be opened.
+    var changed: () -> Void = {}
+    /// Why the last try to open the port has failed.
+    private(set) var failure: ListenError?
+
+    /// Delay before opening a port is tried again.
+    private static let retry = TimeAmount.seconds(1)
+
+    init(_ port: NodePort, on eventLoop: any EventLoop) {
+        self.port = port
+        self.eventLoop = eventLoop
+    }
+
+    var isOpen: Bool { channel != nil }
+
+    /// Opens the port for a driver's node, or closes it with nil; an opening in progress is finished first.
+    func serve(_ driver: NodeDriver?) {
+        self.driver = driver
+        settle()
+    }
+
+    private func settle() {
+        if let driver, channel == nil, !isOpening { return open(driver) }
+        guard driver == nil, let closing = channel else { return }
+        channel = nil
+        closing.close(promise: nil)
+        changed()
+    }
+
+    private func open(_ driver: NodeDriver) {
+        isOpening = true
+        let (host, number) = (port.reserved.host, port.reserved.port)
+        let bound = NIOLoopBound(self, eventLoop: eventLoop)
+        AMQPListener.bind(host: host, port: number, tls: port.tls, driver: driver).hop(to: eventLoop).whenComplete {
+            result in
+            bound.value.opened(result, for: driver)
+        }
+    }
+
+    private func opened(_ result: Result<any NIOCore.Channel, any Error>, for opened: NodeDriver) {
+        isOpening = false
+        switch result {
+        case .success(let channel):
+            // The node may have ended meanwhile, or been started again.
+            guard driver === opened else {
+                channel.close(promise: nil)
+                return settle()
+            }
+            self.channel = channel
+            failure = nil
+            changed()
+        case .failure(let error):
+            failure = ListenError(host: port.reserved.host, port: port.reserved.port, error)
+            changed()
+            let bound = NIOLoopBound(self, eventLoop: eventLoop)
+            eventLoop.scheduleTask(in: Self.retry) { bound.value.settle() }
+        }
+    }
+}

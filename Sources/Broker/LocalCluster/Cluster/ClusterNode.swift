@@ -1,0 +1,259 @@
+internal import Dispatch
+internal import NIOCore
+internal import NIOPosix
+internal import Synchronization
+internal import WarrenAMQPServer
+internal import WarrenEngine
+internal import WarrenJournal
+internal import WarrenManagementModel
+
+/// The place of one node in a cluster: thread, port, directory and name. They stay when the node crashes and restarts.
+final class ClusterNode: NodeLoop, @unchecked Sendable {
+    /// The node's state as other threads see it.
+    struct View: Sendable {
+        enum Phase: Sendable { case dead, running, paused }
+
+        var phase = Phase.dead
+        /// Whether a dead node was shut down in order.
+        var wasStopped = false
+        var isServing = false
+        /// Whether it has served since its start.
+        var hasServed = false
+        var isInMinority = false
+        /// Whether all its AMQP ports are open.
+        var isListening = false
+        /// Why one of its ports could not be opened.
+        var listenFailure: ListenError?
+
+        var knowsObjects: Bool { phase == .running && hasServed }
+    }
+
+    let number: UInt32
+    let name: String
+    let ports: [NodePort]
+    let recorder = TimelineRecorder()
+    let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    let eventLoop: any EventLoop
+    private let settings: ClusterNodeSettings
+    private let view = Mutex(View())
+    private let asks = PendingAsks()
+    private let gate = PauseGate()
+
+    // Only touched on the loop.
+    private var driver: NodeDriver?
+    private let listeners: [ClusterListener]
+    private var deliveryAlarm: Scheduled<Void>?
+
+    /// Called on the loop after `state` was updated, with the old and the new state; not for a pause.
+    var changed: @Sendable (_ before: View, _ now: View) -> Void = { _, _ in }
+    /// Called once when the disk of its node fails.
+    var diskFailed: @Sendable (StorageError) -> Void = { _ in }
+
+    init(_ number: UInt32, name: String, ports: [NodePort], settings: ClusterNodeSettings) {
+        self.number = number
+        self.name = name
+        self.ports = ports
+        self.settings = settings
+        eventLoop = group.any()
+        listeners = ports.map { [eventLoop] in ClusterListener($0, on: eventLoop) }
+        for listener in listeners { listener.changed = { [unowned self] in listenersChanged() } }
+    }
+
+    private func listenersChanged() {
+        update {
+            $0.isListening = listeners.allSatisfy(\.isOpen)
+            $0.listenFailure = listeners.compactMap(\.failure).first
+        }
+    }
+
+    /// Opens the ports for a driver's node, or closes them with nil.
+    private func listen(for driver: NodeDriver?) {
+        for listener in listeners { listener.serve(driver) }
+    }
+
+    /// The node's current state.
+    var state: View { view.withLock { $0 } }
+
+    private func update(_ body: (inout View) -> Void) {
+        let (before, now) = view.withLock { view in
+            let before = view
+            body(&view)
+            return (before, view)
+        }
+        changed(before, now)
+    }
+
+    /// Called by other nodes: the mailbox has new parcels.
+    func wake() {
+        eventLoop.execute { [self] in driver?.tick() }
+    }
+
+    // MARK: Lives
+
+    /// Starts the node from its directory. Throws `StorageError` if the directory cannot be used or read.
+    func start(
+        _ links: ClusterLinks, _ mailboxes: [Mailbox], progress: @escaping @Sendable (DataDirectory.Progress) -> Void
+    ) async throws -> RecoverySummary? {
+        let summary = try await eventLoop.submit { [self] in try begin(links, mailboxes, progress) }.get()
+        links.started(number)
+        return summary
+    }
+
+    private func begin(
+        _ links: ClusterLinks, _ mailboxes: [Mailbox], _ progress: (DataDirectory.Progress) -> Void
+    ) throws -> RecoverySummary? {
+        let driver = NodeDriver(eventLoop: eventLoop)
+        let ends = LinkEnds(number, mailboxes, links) { [unowned driver] in driver.now }
+        driver.beforeTick = { [unowned self, ends] node, now in
+            if let next = ends.deliver(to: node, now: now) { deliverLater(at: next) }
+        }
+        driver.afterTick = { [unowned self] node in look(at: node) }
+        let summary = try driver.start(
+            settings.configuration(of: number), data: settings.data(of: number),
+            membership: { [self] incarnation in
+                var cluster = ClusterConfiguration(
+                    node: number, names: settings.names, incarnation: incarnation, transport: ends)
+                cluster.recorder = recorder
+                return cluster
+            }, isJournalGone: try settings.hasLostJournal(number), progress: progress)
+        recorder.watch(watched.withLock { $0 }, in: driver.node)
+        self.driver = driver
+        update { $0.phase = .running }
+        let failed = diskFailed
+        Task {
+            if let error = await driver.awaitStorageFailure() { failed(error) }
+        }
+        driver.tick()
+        return summary
+    }
+
+    private func deliverLater(at moment: Instant) {
+        deliveryAlarm?.cancel()
+        deliveryAlarm = eventLoop.scheduleTask(deadline: .uptimeNanoseconds(moment.nanoseconds)) { [self] in
+            driver?.tick()
+        }
+    }
+
+    /// After a tick: the AMQP port is open only while the node serves.
+    private func look(at node: Node) {
+        let (isServing, isInMinority) = (node.isServing, node.isInMinority)
+        let before = view.withLock { $0 }
+        guard isServing != before.isServing || isInMinority != before.isInMinority else { return }
+        if isServing != before.isServing { listen(for: isServing ? driver : nil) }
+        update {
+            $0.isServing = isServing
+            $0.hasServed = $0.hasServed || isServing
+            $0.isInMinority = isInMinority
+        }
+    }
+
+    /// Crashes the node as `NodeDriver.crash` does, even while it is paused. Returns its files.
+    func crash() async -> FileStorage? {
+        await onLoop(leavesPause: true) { [self] in
+            listen(for: nil)
+            let files = driver?.crash()
+            ended(inOrder: false)
+            return files
+        }
+    }
+
+    /// Shuts the node down: clients are told, and all writes reach the disk.
+    func stop() async throws {
+        if state.phase == .paused { await resume() }
+        await onLoop { [self] in listen(for: nil) }
+        if let driver = await onLoop({ [self] in driver }) { try await driver.stop() }
+        await onLoop { [self] in
+            driver?.beforeTick = nil
+            driver?.afterTick = nil
+            ended(inOrder: true)
+        }
+    }
+
+    private func ended(inOrder: Bool) {
+        driver = nil
+        deliveryAlarm?.cancel()
+        update { view in
+            let failure = view.listenFailure
+            view = View()
+            (view.listenFailure, view.wasStopped) = (failure, inOrder)
+        }
+        asks.giveUp()
+    }
+
+    // MARK: Pausing
+
+    /// Freezes the node's loop, as SIGSTOP freezes a process.
+    func pause() async {
+        await withCheckedContinuation { continuation in
+            view.withLock { view in
+                view.phase = .paused
+                eventLoop.execute { [self] in
+                    continuation.resume()
+                    gate.hold()
+                }
+            }
+        }
+        asks.giveUp()
+    }
+
+    /// Continues after a pause.
+    func resume() async {
+        await onLoop(leavesPause: true) { [self] in update { $0.phase = .running } }
+    }
+
+    /// Runs work on the loop, even while the node is paused.
+    @discardableResult
+    func onLoop<Value>(leavesPause: Bool = false, _ work: @escaping @Sendable () -> Value) async -> Value {
+        await withCheckedContinuation { (continuation: CheckedContinuation<Carried<Value>, Never>) in
+            // Under the lock, so that no pause can begin between the check and the call.
+            view.withLock { view in
+                if view.phase == .paused {
+                    gate.letDo {
+                        continuation.resume(returning: Carried(work()))
+                        return leavesPause
+                    }
+                } else {
+                    eventLoop.execute { continuation.resume(returning: Carried(work())) }
+                }
+            }
+        }.value
+    }
+
+    // MARK: The control plane
+
+    /// The queues whose confirms are recorded, also after the node's next start.
+    let watched = Mutex<[QueueID]>([])
+
+    /// Records the confirms of these queues from now on.
+    func watch(_ queues: [QueueID]) async {
+        watched.withLock { $0 = queues }
+        await onLoop { [self] in recorder.watch(queues, in: driver?.node) }
+    }
+
+    func perform(_ work: @escaping @Sendable (Node?) -> Void) {
+        eventLoop.execute { [self] in
+            guard let driver else { return work(nil) }
+            driver.perform(work)
+        }
+    }
+
+    /// Asks the node and waits for its reply; nil if the node dies or pauses before it replies.
+    func ask<Value: Sendable>(
+        _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
+    ) async -> Value? {
+        await withCheckedContinuation { continuation in
+            let reply = asks.begin(continuation)
+            guard state.phase == .running else { return reply(nil) }
+            perform { node in
+                guard let node else { return reply(nil) }
+                work(node, reply)
+            }
+        }
+    }
+}
+
+/// Carries a result from a node's loop to the caller, who then owns it.
+private struct Carried<Value>: @unchecked Sendable {
+    let value: Value
+    init(_ value: Value) { self.value = value }
+}

@@ -1,0 +1,85 @@
+package import WarrenAMQPServer
+internal import WarrenEngine
+internal import WarrenJournal
+
+/// Options of a cluster that runs in this process.
+package struct ClusterOptions: Sendable {
+    /// Most nodes there may be.
+    package static let maxNodes = 7
+
+    /// Nodes, 2 to ``maxNodes``. More than half of them must be up for any to serve.
+    package var nodes: Int
+    /// Address to listen on.
+    package var host: String
+    /// AMQP port of the first node; node `k` has this one plus `k - 1`. 0 means any free one for each, nil none.
+    package var port: Int?
+    /// Likewise the first node's port for AMQP over TLS.
+    package var amqps: AMQPSPort?
+    /// Holds a directory with the durable state of each node. Nil for a temporary one that is removed at the end; even
+    /// there, synced data survives the crash of a node.
+    package var data: DataOptions?
+    /// Whether users may inject faults through the endpoints.
+    package var allowsFaults: Bool
+
+    /// Three nodes on free ports of this machine, in a temporary directory, unless told otherwise.
+    package init(
+        nodes: Int = 3, host: String = "127.0.0.1", port: Int? = 0, amqps: AMQPSPort? = nil, data: DataOptions? = nil,
+        allowsFaults: Bool = false
+    ) {
+        self.nodes = nodes
+        self.host = host
+        self.port = port
+        self.amqps = amqps
+        self.data = data
+        self.allowsFaults = allowsFaults
+    }
+
+    /// The names of the nodes, in order.
+    package var names: [String] { (1...nodes).map { "warren\($0)@localhost" } }
+}
+
+extension ClusterOptions {
+    /// Reserves the ports of the node with this index from 0. Throws `ListenError` if one is taken.
+    func reservePorts(of place: Int) throws -> [NodePort] {
+        func reserve(_ first: Int) throws -> ReservedPort {
+            try ReservedPort(host: host, port: first == 0 ? 0 : first + place)
+        }
+        var ports: [NodePort] = []
+        if let port { ports.append(NodePort(reserved: try reserve(port), tls: nil)) }
+        if let amqps { ports.append(NodePort(reserved: try reserve(amqps.number), tls: amqps.tls)) }
+        return ports
+    }
+}
+
+/// Settings that all nodes of a cluster share.
+struct ClusterNodeSettings: @unchecked Sendable {
+    /// The configuration of each node, except for its name and seed. It has no storage.
+    let template: NodeConfiguration
+    let names: [String]
+    let directory: ClusterDirectory
+    let data: DataOptions
+
+    /// The configuration of a node, the same at each start.
+    func configuration(of number: UInt32) -> NodeConfiguration {
+        var configuration = template
+        configuration.name = names[Int(number) - 1]
+        configuration.seed = template.seed &+ UInt64(number)
+        configuration.nodesOnDisk = names.count
+        return configuration
+    }
+
+    /// A node's own directory.
+    func data(of number: UInt32) -> DataOptions {
+        DataOptions(path: directory.path(of: directoryName(of: number)), sync: data.sync, salvages: data.salvages)
+    }
+
+    /// Whether a node's journal has disappeared from its directory. Throws if that cannot be determined.
+    func hasLostJournal(_ number: UInt32) throws(StorageError) -> Bool {
+        try directory.hasLostJournal(of: directoryName(of: number))
+    }
+
+    private func directoryName(of number: UInt32) -> String { Self.directoryName(names[Int(number) - 1]) }
+
+    /// The name of a node's directory: the node's name without the host.
+    static func directoryName(_ node: String) -> String { String(node.prefix { $0 != "@" }) }
+}

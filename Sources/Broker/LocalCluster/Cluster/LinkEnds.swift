@@ -1,0 +1,47 @@
+internal import WarrenEngine
+
+/// One node's ends of its links: delivers received parcels to the node and sends the node's bytes to its peers.
+final class LinkEnds: ClusterTransport {
+    private let number: UInt32
+    private let mailboxes: [Mailbox]
+    private let links: ClusterLinks
+    private let clock: () -> Instant
+    /// For each peer, the opening number of the link as this node knows it; 0 while the link is closed.
+    private var openings: [UInt64]
+
+    init(_ number: UInt32, _ mailboxes: [Mailbox], _ links: ClusterLinks, clock: @escaping () -> Instant) {
+        self.number = number
+        self.mailboxes = mailboxes
+        self.links = links
+        self.clock = clock
+        openings = Array(repeating: 0, count: mailboxes.count)
+    }
+
+    func send(_ bytes: UnsafeRawBufferPointer, to peer: UInt32) {
+        let place = Int(peer) - 1
+        let outcome = mailboxes[place].post(
+            bytes, from: number, opening: openings[place], now: clock().nanoseconds)
+        if outcome == .full { links.overflowed(number, peer) }
+    }
+
+    /// Delivers the parcels that are due to the node; returns when the next one is due.
+    func deliver(to node: Node, now: Instant) -> Instant? {
+        let (parcels, next) = mailboxes[Int(number) - 1].dequeue(now: now.nanoseconds)
+        for parcel in parcels {
+            switch parcel.content {
+            case .bytes(let bytes):
+                bytes.withUnsafeBytes { node.receive(fromPeer: parcel.from, bytes: $0, now: now) }
+            case .opened(let opening):
+                openings[Int(parcel.from) - 1] = opening
+                node.linkOpened(parcel.from, now: now)
+            case .reset:
+                openings[Int(parcel.from) - 1] = 0
+                node.linkReset(parcel.from, now: now)
+            case .stopped:
+                openings[Int(parcel.from) - 1] = 0
+                node.peerStopped(parcel.from, now: now)
+            }
+        }
+        return next.map { Instant(nanoseconds: $0) }
+    }
+}

@@ -1,0 +1,65 @@
+internal import NIOCore
+internal import WarrenAMQPServer
+internal import WarrenPOSIX
+
+/// A port that stays reserved for this process while no node listens on it: a bound socket that refuses connections.
+/// The process opens and closes listening sockets beside it (`SO_REUSEADDR` allows that), so a node that is down keeps
+/// its port.
+package final class ReservedPort: Sendable {
+    /// The address as text.
+    package let host: String
+    /// The port, never 0.
+    package let port: Int
+    private let socket: Int32
+
+    /// Reserves a port; 0 means any free one.
+    /// - Throws: ``ListenError`` if the port cannot be reserved.
+    package init(host: String, port: Int) throws {
+        func failed(_ code: Int32) -> ListenError {
+            ListenError(host: host, port: port, isTaken: code == EADDRINUSE, reason: String(cString: strerror(code)))
+        }
+        let address: SocketAddress
+        do {
+            address = try SocketAddress.makeAddressResolvingHost(host, port: port)
+        } catch {
+            throw ListenError(host: host, port: port, error)
+        }
+        #if canImport(Glibc)
+            let kind = Int32(SOCK_STREAM.rawValue)
+        #else
+            let kind = SOCK_STREAM
+        #endif
+        let made = address.withSockAddr { sockaddr, _ in makeSocket(Int32(sockaddr.pointee.sa_family), kind) }
+        guard made >= 0 else { throw failed(errno) }
+        var yes: Int32 = 1
+        _ = fcntl(made, F_SETFD, FD_CLOEXEC)
+        setsockopt(made, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
+        let bound = address.withSockAddr { bind(made, $0, socklen_t($1)) }
+        guard bound == 0, let number = Self.port(of: made) else {
+            let code = errno
+            closeSocket(made)
+            throw failed(code)
+        }
+        socket = made
+        self.host = address.ipAddress ?? host
+        self.port = number
+    }
+
+    deinit { closeSocket(socket) }
+
+    /// The port that a socket is bound to.
+    private static func port(of socket: Int32) -> Int? {
+        var storage = sockaddr_storage()
+        var size = socklen_t(MemoryLayout<sockaddr_storage>.size)
+        let result = withUnsafeMutablePointer(to: &storage) {
+            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(socket, $0, &size) }
+        }
+        guard result == 0 else { return nil }
+        // IPv4 and IPv6 addresses both hold the port after the two octets of the address family.
+        return withUnsafeBytes(of: storage) { Int(UInt16(bigEndian: $0.load(fromByteOffset: 2, as: UInt16.self))) }
+    }
+}
+
+private func makeSocket(_ family: Int32, _ kind: Int32) -> Int32 { socket(family, kind, 0) }
+
+private func closeSocket(_ socket: Int32) { _ = close(socket) }

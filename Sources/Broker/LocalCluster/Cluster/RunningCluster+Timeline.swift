@@ -1,0 +1,182 @@
+internal import Foundation
+internal import Synchronization
+internal import WarrenEngine
+package import WarrenManagementModel
+
+/// The timeline of events, and the confirms of watched queues.
+extension RunningCluster: TimelineRecording {
+    /// Adds the counts of this program's clients to the timeline; each reading calls `counts`.
+    package func countClients(_ counts: @escaping @Sendable () -> ClusterTimeline.Clients) {
+        clients.withLock { $0 = counts }
+    }
+
+    /// Chooses the queues whose confirms every node records.
+    package func watch(_ queues: [QueueID]) async throws(EndpointError) {
+        guard queues.count <= ClusterTimeline.watchedMax else {
+            throw .refused("the watch", reason: "at most \(ClusterTimeline.watchedMax) queues are watched")
+        }
+        await watchTurnstile.enter()
+        defer { watchTurnstile.leave() }
+        for node in nodes { await node.watch(queues) }
+        let now = ClusterEvents.now
+        watchedSince.withLock { since in
+            since = Dictionary(queues.map { ($0, since[$0] ?? now) }, uniquingKeysWith: { first, _ in first })
+        }
+    }
+
+    /// Events and confirms of the last `seconds`, including those recorded by nodes that have died since.
+    package func timeline(seconds: Int) async throws(EndpointError) -> ClusterTimeline {
+        // Both clocks are read at the same moment, so that event times can be converted to wall-clock time.
+        let (now, wallClock) = (ClusterEvents.now, Date().timeIntervalSince1970)
+        let span = UInt64(min(max(1, seconds), ClusterTimeline.secondsMax)) * 1_000_000_000
+        let start = TimelineReading.start(
+            from: Instant(nanoseconds: now.nanoseconds - min(span, now.nanoseconds)))
+        var readings: [TimelineReading] = []
+        for node in nodes { readings.append(await node.reading(from: start, to: now)) }
+        // Read after the nodes: a queue that is added meanwhile has no entry yet, or one later than `now`.
+        let watchedSince = watchedSince.withLock { $0 }
+        var queues: [ClusterTimeline.Queue] = []
+        let watched = readings.first?.confirms.map(\.queue) ?? []
+        let views = await views(of: watched)
+        for (id, described) in zip(watched, describe(watched, in: views)) {
+            var queue = described
+            for reading in readings {
+                for (other, counts) in reading.confirms where other == id { queue.add(counts) }
+            }
+            // Leave out the time before the queue was watched: zeros would say that nothing was confirmed.
+            let first = max(start, TimelineReading.start(from: watchedSince[id] ?? now))
+            queue.start = first.milliseconds
+            let unknown = Int(first.milliseconds(since: start)) / ClusterTimeline.bucketMilliseconds
+            queue.confirms = Array(queue.confirms.dropFirst(unknown))
+            queues.append(queue)
+        }
+        return ClusterTimeline(
+            now: now.milliseconds, wallClock: wallClock,
+            nodes: nodes.map { ClusterTimeline.Node(name: $0.name, state: $0.state.fault) }, queues: queues,
+            events: Self.merge(
+                timeline.since(start), readings, of: queues, metadataLeader: views.first(where: \.leadsMetadata)?.node),
+            clients: clients.withLock { $0 }?())
+    }
+
+    /// One node's view of the watched queues.
+    private struct View: Sendable {
+        let node: String
+        let leadsMetadata: Bool
+        let queues: [ClusterTimeline.Queue?]
+    }
+
+    /// The views of all serving nodes; if none serves, of all running nodes.
+    private func views(of ids: [QueueID]) async -> [View] {
+        let running = nodes.filter { $0.state.phase == .running }
+        let serving = running.filter(\.state.isServing)
+        var views: [View] = []
+        for node in serving.isEmpty ? running : serving {
+            let name = node.name
+            let view: View? = await node.ask { node, reply in
+                reply(View(node: name, leadsMetadata: node.leadsMetadata, queues: ids.map(node.timelineQueue)))
+            }
+            if let view { views.append(view) }
+        }
+        return views
+    }
+
+    /// Describes each watched queue as the best-informed node sees it.
+    private func describe(_ ids: [QueueID], in views: [View]) -> [ClusterTimeline.Queue] {
+        let running = nodes.filter { $0.state.phase == .running }
+        return ids.enumerated().map { place, id in
+            let views = views.compactMap { view in view.queues[place].map { (node: view.node, queue: $0) } }
+            // The leader is the first to know that it leads; a node without a replica of a quorum queue never knows the
+            // leader.
+            let best =
+                views.first { $0.node == $0.queue.leader } ?? views.first { $0.queue.leader != nil } ?? views.first
+            var queue = best?.queue ?? ClusterTimeline.Queue(vhost: id.vhost, name: id.name, type: "classic")
+            queue.online = queue.members.filter { name in running.contains { $0.name == name } }
+            if let leader = queue.leader, !queue.online.contains(leader) { queue.leader = nil }
+            return queue
+        }
+    }
+
+    /// Merges all events into one list in time order. Several nodes report the loss of the same leader: this becomes
+    /// one event, with the sum of their waiting publishes.
+    private static func merge(
+        _ own: [ClusterTimeline.Event], _ readings: [TimelineReading], of queues: [ClusterTimeline.Queue],
+        metadataLeader: String?
+    ) -> [ClusterTimeline.Event] {
+        var merged: [(event: ClusterTimeline.Event, waiting: Int)] = []
+        let all = readings.flatMap(\.events).sorted {
+            ($0.event.at, $0.event.node) < ($1.event.at, $1.event.node)
+        }
+        for (place, seen) in all.enumerated() {
+            let event = seen.event
+            if event.kind == .leaderLost {
+                // A disconnected node reported the leader as lost, but it still leads, without a new election.
+                let leader =
+                    event.queue == nil
+                    ? metadataLeader : queues.first { $0.name === event.queue && $0.vhost === event.vhost }?.leader
+                let isElected = all[place...].contains {
+                    $0.event.kind == .leaderElected && $0.event.queue === event.queue && $0.event.vhost === event.vhost
+                }
+                if leader == event.node, !isElected { continue }
+            }
+            let same = merged.lastIndex {
+                event.kind == .leaderLost && $0.event.kind == .leaderLost && $0.event.queue === event.queue
+                    && $0.event.vhost === event.vhost && $0.event.node == event.node && $0.event.term == event.term
+                    && event.at - $0.event.at < sameLossSpan
+            }
+            if let same {
+                merged[same].waiting += seen.waitingPublishes
+            } else {
+                merged.append((event, seen.waitingPublishes))
+            }
+        }
+        let whole =
+            own + consequences(of: own, for: queues)
+            + merged.map { event, waiting in
+                guard waiting > 0 else { return event }
+                var event = event
+                event.text = waiting == 1 ? "1 publish waits" : "\(waiting) publishes wait"
+                return event
+            }
+        return whole.sorted { ($0.at, $0.node) < ($1.at, $1.node) }
+    }
+
+    /// Availability of classic queues on a single node: they go and come back with it.
+    private static func consequences(
+        of events: [ClusterTimeline.Event], for queues: [ClusterTimeline.Queue]
+    ) -> [ClusterTimeline.Event] {
+        queues.filter { $0.type == "classic" && $0.members.count == 1 }.flatMap { queue in
+            events.filter { [$0.node] == queue.members }.compactMap { event in
+                var consequence = ClusterTimeline.Event(
+                    at: event.at, kind: .available, node: event.node, vhost: queue.vhost, queue: queue.name)
+                switch event.kind {
+                case .nodeDown, .minority:
+                    consequence.kind = .unavailable
+                    consequence.text = "404 until it returns"
+                case .nodeServing: break
+                // A resumed node serves at once, without an event `nodeServing`.
+                case .nodeUp where event.fault == .node(event.node, .resume): break
+                default: return nil
+                }
+                return consequence
+            }
+        }
+    }
+
+    /// Nodes that report a lost leader within this time mean the same loss, milliseconds.
+    private static let sameLossSpan = 5_000.0
+}
+
+extension ClusterNode {
+    /// The node's recorded events and confirms, even while it is paused or dead.
+    func reading(from start: Instant, to now: Instant) async -> TimelineReading {
+        await onLoop { [self] in recorder.reading(from: start, to: now) }
+    }
+}
+
+extension ClusterTimeline.Queue {
+    /// Adds the confirms of another node.
+    fileprivate mutating func add(_ counts: [Int]) {
+        if confirms.isEmpty { return confirms = counts }
+        for place in confirms.indices where counts.indices.contains(place) { confirms[place] += counts[place] }
+    }
+}

@@ -1,0 +1,287 @@
+internal import Dispatch
+internal import NIOCore
+internal import Synchronization
+internal import WarrenAMQPServer
+package import WarrenEngine
+package import WarrenJournal
+internal import WarrenManagementModel
+
+/// A cluster of nodes running in this process. Each node has its own thread, AMQP port and directory; the links between
+/// nodes can be cut.
+///
+/// ```swift
+/// let cluster = try await RunningCluster.start(ClusterOptions(nodes: 3))
+/// print(cluster.amqpAddresses)   // ["127.0.0.1:40001", "127.0.0.1:40002", "127.0.0.1:40003"]
+/// try await cluster.inject(.node("warren1@localhost", .crash))
+/// try await cluster.stop()
+/// ```
+///
+/// Nodes serve only while a majority is up and linked. A node in a minority closes its port and its clients'
+/// connections until it is part of a majority again.
+package final class RunningCluster: Sendable {
+    let nodes: [ClusterNode]
+    let links: ClusterLinks
+    let mailboxes: [Mailbox]
+    let options: ClusterOptions
+    let timeline = ClusterEvents()
+    /// One change of the cluster at a time.
+    let turnstile = AsyncLock()
+    let changes = ChangeSignal()
+    private let directory: ClusterDirectory
+    private let temporary: TemporaryDirectory?
+    private let hasStopped = Mutex(false)
+    /// Whether all nodes have served once. Later starts are requested by a user, so the timeline marks them as
+    /// injected.
+    private let hasStarted = Mutex(false)
+    /// The nodes that have served clients at some time.
+    private let served = Mutex<Set<String>>([])
+    private let (nodeChanges, nodeChangesEnd) = AsyncStream<(node: Int, isAlive: Bool)>.makeStream()
+    private let trouble: @Sendable (String) -> Void
+    /// Counts messages on the client side, for the timeline.
+    let clients = Mutex<(@Sendable () -> ClusterTimeline.Clients)?>(nil)
+    /// One change of the watched queues at a time, so that all nodes watch the same ones.
+    let watchTurnstile = AsyncLock()
+    /// Since when all nodes have recorded the confirms of each watched queue.
+    let watchedSince = Mutex<[QueueID: Instant]>([:])
+    private let summaries = Mutex<[RecoverySummary]>([])
+
+    private init(
+        _ options: ClusterOptions, _ template: NodeConfiguration, trouble: @escaping @Sendable (String) -> Void
+    ) throws {
+        self.options = options
+        self.trouble = trouble
+        temporary = options.data == nil ? try TemporaryDirectory() : nil
+        let data = options.data ?? DataOptions(path: temporary?.path ?? "")
+        do {
+            var template = template
+            if options.data == nil { template.segmentBytes = Self.temporarySegmentBytes }
+            directory = try ClusterDirectory(
+                path: data.path, members: options.names.map(ClusterNodeSettings.directoryName))
+            let settings = ClusterNodeSettings(
+                template: template, names: options.names, directory: directory, data: data)
+            nodes = try options.names.enumerated().map { place, name in
+                ClusterNode(
+                    UInt32(place + 1), name: name, ports: try options.reservePorts(of: place), settings: settings)
+            }
+        } catch {
+            temporary?.remove()
+            throw error
+        }
+        mailboxes = nodes.map { node in Mailbox(nodes: options.nodes) { [unowned node] in node.wake() } }
+        links = ClusterLinks(mailboxes)
+    }
+
+    /// A temporary cluster does not need the disk space of large segments.
+    private static let temporarySegmentBytes = 4 << 20
+
+    /// Starts all nodes and returns once each of them serves. `template` configures every node, except for name,
+    /// storage and seed. `trouble` is called with a message when a node fails.
+    /// - Throws: `ListenError` if a port cannot be opened and `StorageError` if a directory cannot be used; nothing is
+    ///   left running then.
+    package static func start(
+        _ options: ClusterOptions = ClusterOptions(),
+        template: NodeConfiguration = NodeConfiguration(seed: .random(in: .min ... .max)),
+        trouble: @escaping @Sendable (String) -> Void = { _ in },
+        progress: @escaping @Sendable (DataDirectory.Progress) -> Void = { _ in }
+    ) async throws -> RunningCluster {
+        precondition((2...ClusterOptions.maxNodes).contains(options.nodes), "a cluster has 2 to 7 nodes")
+        precondition(options.port != nil || options.amqps != nil, "a cluster has a port, with TLS or without")
+        let cluster = try RunningCluster(options, template, trouble: trouble)
+        do {
+            for node in cluster.nodes {
+                cluster.watch(node)
+                try await cluster.begin(node, progress: progress)
+            }
+            try cluster.checkMajority()
+        } catch {
+            try? await cluster.stop()
+            throw error
+        }
+        await cluster.changes.wait {
+            cluster.nodes.allSatisfy {
+                $0.state.isListening || $0.state.listenFailure != nil || $0.state.phase == .dead
+            }
+        }
+        if let failed = cluster.nodes.first(where: { !$0.state.isListening }) {
+            let (failure, port) = (failed.state.listenFailure, failed.ports[0].reserved)
+            try? await cluster.stop()
+            throw failure
+                ?? ListenError(
+                    host: port.host, port: port.port, isTaken: false, reason: "the node has ended: its disk has failed")
+        }
+        do {
+            try cluster.directory.noteBeginning()
+        } catch {
+            try? await cluster.stop()
+            throw error
+        }
+        cluster.hasStarted.withLock { $0 = true }
+        return cluster
+    }
+
+    /// Throws if half of the nodes or more have lost what the cluster has agreed upon: they have no vote, so the others
+    /// would wait for a majority for ever.
+    private func checkMajority() throws(StorageError) {
+        let lost = zip(options.names, recovered).filter { $1.lostMetadata > 0 }
+        guard 2 * lost.count >= options.nodes else { return }
+        let names = lost.map { ClusterNodeSettings.directoryName($0.0) }.joined(separator: ", ")
+        throw StorageError(
+            "\(directory.path) cannot be started: a damaged node gets what the cluster has agreed upon from the others, and for "
+                + "that more than half must be whole. Restore from a copy: \(names).")
+    }
+
+    /// Subscribes to a node's state changes and disk failures.
+    private func watch(_ node: ClusterNode) {
+        node.changed = { [unowned self, unowned node] before, now in noticed(node, before, now) }
+        node.diskFailed = { [weak self, unowned node] error in
+            guard let self else { return }
+            trouble("\(node.name): \(error.description)")
+            Task { await self.diskFailed(node) }
+        }
+    }
+
+    /// Starts a node.
+    func begin(
+        _ node: ClusterNode, progress: @escaping @Sendable (DataDirectory.Progress) -> Void = { _ in }
+    ) async throws {
+        let summary = try await node.start(links, mailboxes, progress: progress)
+        if let summary { summaries.withLock { $0.append(summary) } }
+        nodeChangesEnd.yield((node: Int(node.number) - 1, isAlive: true))
+    }
+
+    /// Tells the reader of `changesOfNodes` that a node has ended.
+    func hasEnded(_ node: ClusterNode) {
+        nodeChangesEnd.yield((node: Int(node.number) - 1, isAlive: false))
+    }
+
+    private func noticed(_ node: ClusterNode, _ before: ClusterNode.View, _ now: ClusterNode.View) {
+        if let failure = now.listenFailure, failure != before.listenFailure { trouble("\(node.name): \(failure)") }
+        if !hasStopped.withLock({ $0 }), now.phase == .running {
+            if before.phase == .dead {
+                timeline.note(.nodeUp, node.name, isInjected: hasStarted.withLock { $0 }, text: "started")
+            }
+            if now.isServing, !before.isServing {
+                let isFirst = served.withLock { $0.insert(node.name).inserted }
+                timeline.note(.nodeServing, node.name, text: isFirst ? "accepts clients" : "")
+            }
+            if before.isServing, !now.isServing, now.isInMinority { timeline.note(.minority, node.name) }
+        }
+        changes.fire()
+    }
+
+    /// Ends a node whose disk has failed: it cannot take part in the cluster any more.
+    private func diskFailed(_ node: ClusterNode) async {
+        await turnstile.enter()
+        defer { turnstile.leave() }
+        guard !hasStopped.withLock({ $0 }), node.state.phase != .dead else { return }
+        await end(node, losesPower: false)
+        timeline.note(.nodeDown, node.name, text: "its disk failed")
+    }
+
+    // MARK: Addresses and endpoints
+
+    /// Where AMQP clients connect, as "HOST:PORT", node by node. A port is closed while its node does not serve.
+    package var amqpAddresses: [String] { nodes.flatMap(\.ports).filter { !$0.isEncrypted }.map(\.address) }
+
+    /// Likewise where they connect with TLS.
+    package var amqpsAddresses: [String] { nodes.flatMap(\.ports).filter(\.isEncrypted).map(\.address) }
+
+    /// The names of the nodes, in order.
+    package var names: [String] { options.names }
+
+    /// What recovery found in the directories, at the start of the cluster and at each later start of a node.
+    package var recovered: [RecoverySummary] { summaries.withLock { $0 } }
+
+    /// Starts and ends of nodes since the cluster started: the node's index from 0, and whether it is alive. A paused
+    /// node is alive. For one reader only. The stream ends with the cluster.
+    package func changesOfNodes() -> AsyncStream<(node: Int, isAlive: Bool)> { nodeChanges }
+
+    /// The management endpoint of a node, numbered from 1; it answers while that node runs.
+    package func endpoint(of number: Int) -> EmbeddedEndpoint {
+        let node = nodes[number - 1]
+        return EmbeddedEndpoint(loop: node, address: node.name, cluster: self)
+    }
+
+    /// A management endpoint that asks any node that serves, or else one that runs.
+    package var endpoint: EmbeddedEndpoint {
+        EmbeddedEndpoint(loop: AnyNodeLoop(nodes: nodes), address: "warren", cluster: self)
+    }
+
+    // MARK: Stopping
+
+    /// Shuts all nodes down, even paused or isolated ones, and removes the temporary directory if there is one.
+    /// Stopping again does nothing.
+    package func stop() async throws {
+        await turnstile.enter()
+        defer { turnstile.leave() }
+        let isFirst = hasStopped.withLock { hasStopped in
+            defer { hasStopped = true }
+            return !hasStopped
+        }
+        guard isFirst else { return }
+        var failure: (any Error)?
+        for node in nodes {
+            do { try await stop(node) } catch { failure = failure ?? error }
+        }
+        for node in nodes { try? await node.group.shutdownGracefully() }
+        nodeChangesEnd.finish()
+        temporary?.remove()
+        if let failure { throw failure }
+    }
+
+    /// Shuts a node down, unless it is dead.
+    func stop(_ node: ClusterNode) async throws {
+        guard node.state.phase != .dead else { return }
+        defer {
+            links.ended(node.number, inOrder: true)
+            hasEnded(node)
+        }
+        try await node.stop()
+    }
+
+    /// Ends a node as if its process had died, or its machine had lost power. Returns the error if the power loss could
+    /// not be carried out on its files.
+    @discardableResult
+    func end(_ node: ClusterNode, losesPower: Bool) async -> StorageError? {
+        let files = await node.crash()
+        // The other nodes see their links close at once.
+        links.ended(node.number)
+        defer { hasEnded(node) }
+        guard let files else { return nil }
+        let torn = Int.random(in: 0...Self.maxTornBytes)
+        return await withCheckedContinuation { continuation in
+            DispatchQueue.global().async {
+                do throws(StorageError) {
+                    if losesPower { try files.losePower(torn: torn) } else { files.crash() }
+                    continuation.resume(returning: nil)
+                } catch {
+                    continuation.resume(returning: error)
+                }
+            }
+        }
+    }
+
+    /// Most bytes of an unfinished write that survive a power loss.
+    private static let maxTornBytes = 8192
+}
+
+/// The loop of a node that can answer: one that serves, or else one that has served, or else one that runs.
+struct AnyNodeLoop: NodeLoop {
+    let nodes: [ClusterNode]
+
+    private var best: ClusterNode? {
+        nodes.first { $0.state.phase == .running && $0.state.isServing } ?? nodes.first(where: \.state.knowsObjects)
+            ?? nodes.first { $0.state.phase == .running }
+    }
+
+    func perform(_ work: @escaping @Sendable (Node?) -> Void) {
+        guard let best else { return work(nil) }
+        best.perform(work)
+    }
+
+    func ask<Value: Sendable>(
+        _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
+    ) async -> Value? {
+        await best?.ask(work)
+    }
+}

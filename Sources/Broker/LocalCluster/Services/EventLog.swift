@@ -1,0 +1,137 @@
+import Dispatch
+package import Foundation
+package import Logging
+import Synchronization
+package import WarrenEngine
+import WarrenPOSIX
+
+/// The log of the brokers' events, one line each. The first of several equal events is written at once, the others are
+/// counted and reported later.
+///
+/// Unknown clients can cause most of these events. So at most a hundred different ones are written in ten seconds, and
+/// a slow reader of the log cannot block a broker.
+package final class EventLog: Sendable {
+    /// How long equal events are counted before they are written again.
+    private static let span = DispatchTimeInterval.seconds(10)
+    /// Maximum number of different events written in that time; the others are only counted.
+    private static let maxLines = 100
+
+    private struct Seen: Hashable {
+        let event: BrokerEvent
+        let node: String
+    }
+
+    private struct Counts {
+        /// How often each event was repeated since it was written.
+        var again: [Seen: Int] = [:]
+        var others = 0
+    }
+
+    private let logger: Logger
+    private let queue = DispatchQueue(label: "warren.log")
+    private let counts = Mutex(Counts())
+
+    /// Writes lines of this level and above to a file that is open for writing. `printable` removes from a line what
+    /// would control a terminal.
+    package init(_ level: Logger.Level, to file: FileHandle, printable: @escaping @Sendable (String) -> String) {
+        var logger = Logger(label: "warren") { _ in LineHandler(file: file, printable: printable) }
+        logger.logLevel = level
+        self.logger = logger
+    }
+
+    package struct Unwritable: Error, CustomStringConvertible {
+        package let description: String
+    }
+
+    /// Opens a file for a log, readable only by its owner.
+    /// - Throws: If the file or its folder cannot be written.
+    package static func openFile(_ name: String, in folder: URL) throws(Unwritable) -> FileHandle {
+        // If the folder cannot be made, `open` fails and says why.
+        try? FileManager.default.createDirectory(
+            at: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+        let file = folder.appending(path: name).path(percentEncoded: false)
+        let size = try? FileManager.default.attributesOfItem(atPath: file)[.size] as? Int
+        let flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | (size ?? 0 > maxFileSize ? O_TRUNC : 0)
+        let descriptor = open(file, flags, 0o600)
+        guard descriptor >= 0 else {
+            throw Unwritable(description: "\(file) cannot be written: \(String(cString: strerror(errno)))")
+        }
+        return FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+    }
+
+    /// A file with more bytes than this is emptied first.
+    private static let maxFileSize = 4 << 20
+
+    /// Records an event of a broker.
+    package func note(_ event: BrokerEvent, of node: String) {
+        guard logger.logLevel <= event.level.level else { return }
+        let seen = Seen(event: event, node: node)
+        let (isFirst, isNew) = counts.withLock { counts in
+            let isFirst = counts.again.isEmpty && counts.others == 0
+            if let count = counts.again[seen] {
+                counts.again[seen] = count + 1
+                return (isFirst, false)
+            }
+            guard counts.again.count < Self.maxLines else {
+                counts.others += 1
+                return (isFirst, false)
+            }
+            counts.again[seen] = 0
+            return (isFirst, true)
+        }
+        if isNew { queue.async { self.write(seen) } }
+        if isFirst { queue.asyncAfter(deadline: .now() + Self.span) { self.tellCounts() } }
+    }
+
+    /// Writes a line that no client can cause, however many events there are.
+    package func tell(_ level: Logger.Level, _ text: String) {
+        queue.async { self.logger.log(level: level, "\(text)") }
+    }
+
+    /// Writes the counts so far, and returns when they are written.
+    package func finish() { queue.sync { tellCounts() } }
+
+    private func write(_ seen: Seen, suffix: String = "") {
+        logger.log(level: seen.event.level.level, "\(seen.node): \(seen.event.text)\(suffix)")
+    }
+
+    private func tellCounts() {
+        let counts = counts.withLock { counts in
+            defer { counts = Counts() }
+            return counts
+        }
+        for (seen, again) in counts.again.sorted(by: { $0.value > $1.value }) where again > 0 {
+            write(seen, suffix: again == 1 ? " (once more)" : " (\(again) more times)")
+        }
+        if counts.others > 0 { logger.warning("\(counts.others) other events are not written: there are too many") }
+    }
+}
+
+extension BrokerEvent.Level {
+    fileprivate var level: Logger.Level {
+        switch self {
+        case .info: .info
+        case .warning: .warning
+        case .error: .error
+        }
+    }
+}
+
+/// Writes "TIME LEVEL TEXT" for each event, the time in UTC.
+private struct LineHandler: LogHandler {
+    let file: FileHandle
+    let printable: @Sendable (String) -> String
+    var logLevel = Logger.Level.info
+    var metadata: Logger.Metadata = [:]
+
+    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+        get { metadata[key] }
+        set { metadata[key] = newValue }
+    }
+
+    func log(event: LogEvent) {
+        let time = Date().formatted(Date.ISO8601FormatStyle(includingFractionalSeconds: true))
+        // Ignore a full disk or a closed pipe: neither may end the broker.
+        try? file.write(contentsOf: Data("\(time) \(event.level) \(printable(event.message.description))\n".utf8))
+    }
+}

@@ -1,0 +1,92 @@
+import WarrenAMQPServer
+package import WarrenEngine
+package import WarrenJournal
+package import WarrenManagementServer
+
+extension RunningServices {
+    /// Starts one node alone or several as a cluster, and their management API. The ports in `options` do not count.
+    /// - Throws: `StorageError`, `ListenError` or `ManagementListenError`. Nothing runs then.
+    package static func start(
+        _ options: ClusterOptions, ports: BrokerPorts, node: NodeConfiguration, management: ManagementSettings,
+        trouble: @escaping @Sendable (String) -> Void, progress: @escaping @Sendable (DataDirectory.Progress) -> Void
+    ) async throws -> RunningServices {
+        var options = options
+        (options.port, options.amqps) = (ports.amqp, ports.amqps(management.tls))
+        guard options.nodes > 1 else {
+            let broker = try await RunningBroker.start(
+                node, host: options.host, port: options.port, amqps: options.amqps, data: options.data,
+                progress: progress)
+            return try await manage(broker, host: options.host, ports, management)
+        }
+        // A node that is down keeps its port, so reserve all ports before any node starts.
+        let reserved = try ports.management.map { (ports: try reserve($0.port, options), isEncrypted: $0.isEncrypted) }
+        let cluster = try await RunningCluster.start(options, template: node, trouble: trouble, progress: progress)
+        guard !reserved.isEmpty else { return RunningServices(cluster) }
+        let nodes = reserved.flatMap { ports, isEncrypted in
+            ports.enumerated().map { place, port in
+                ClusterManagement.Node(
+                    endpoint: cluster.endpoint(of: place + 1), host: port.host, port: port.port,
+                    isEncrypted: isEncrypted, reservation: port)
+            }
+        }
+        do {
+            let listeners = try await ClusterManagement.start(
+                nodes, settings: management, changes: cluster.changesOfNodes(), trouble: trouble)
+            return RunningServices(cluster, listeners)
+        } catch {
+            try? await cluster.stop()
+            throw error
+        }
+    }
+
+    /// Opens a metrics port for each node, from `port` on. The port of a node that is down stays open and answers 503,
+    /// which Prometheus counts as down.
+    /// - Throws: `ManagementListenError` if a port cannot be opened. The broker has stopped then.
+    package func withMetrics(
+        host: String, port: Int?, isEncrypted: Bool, settings: ManagementSettings
+    ) async throws -> RunningServices {
+        guard let port else { return self }
+        var (running, settings) = (self, settings)
+        settings.servesOnlyMetrics = true
+        do {
+            for (place, endpoint) in nodeEndpoints.enumerated() {
+                running.metrics.append(
+                    try await ManagementListener.start(
+                        endpoint, host: host, port: port == 0 ? 0 : port + place, isEncrypted: isEncrypted,
+                        settings: settings))
+            }
+            return running
+        } catch {
+            try await running.stop()
+            throw error
+        }
+    }
+
+    private static func manage(
+        _ broker: RunningBroker, host: String, _ ports: BrokerPorts, _ settings: ManagementSettings
+    ) async throws -> RunningServices {
+        var listeners: [ManagementListener] = []
+        do {
+            for (port, isEncrypted) in ports.management {
+                listeners.append(
+                    try await ManagementListener.start(
+                        broker.endpoint, host: host, port: port, isEncrypted: isEncrypted, settings: settings))
+            }
+            return RunningServices(broker, listeners)
+        } catch {
+            try? await RunningServices(broker, listeners).stop()
+            throw error
+        }
+    }
+
+    /// Reserves a management port for each node.
+    private static func reserve(_ first: Int, _ options: ClusterOptions) throws -> [ReservedPort] {
+        do {
+            return try (0..<options.nodes).map {
+                try ReservedPort(host: options.host, port: first == 0 ? 0 : first + $0)
+            }
+        } catch let error as ListenError where error.isTaken {
+            throw ManagementListenError(host: error.host, port: error.port, reason: "it is in use", isTaken: true)
+        }
+    }
+}

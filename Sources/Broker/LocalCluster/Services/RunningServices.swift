@@ -1,0 +1,143 @@
+import WarrenAMQPServer
+package import WarrenEngine
+package import WarrenJournal
+package import WarrenManagementModel
+import WarrenManagementServer
+
+/// A running broker, of one node or several, with its management API.
+package struct RunningServices: Sendable {
+    private enum Brokers: Sendable {
+        case alone(RunningBroker, [ManagementListener])
+        case cluster(RunningCluster, ClusterManagement?)
+    }
+
+    private let brokers: Brokers
+    /// The metrics port of each node; none unless asked for.
+    var metrics: [ManagementListener] = []
+
+    init(_ broker: RunningBroker, _ management: [ManagementListener]) {
+        brokers = .alone(broker, management)
+    }
+
+    init(_ cluster: RunningCluster, _ management: ClusterManagement? = nil) {
+        brokers = .cluster(cluster, management)
+    }
+
+    /// The endpoint for the console. That of a cluster uses any node that is up.
+    package var endpoint: EmbeddedEndpoint {
+        switch brokers {
+        case .alone(let broker, _): broker.endpoint
+        case .cluster(let cluster, _): cluster.endpoint
+        }
+    }
+
+    /// The endpoint of each node.
+    var nodeEndpoints: [EmbeddedEndpoint] {
+        guard case .cluster(let cluster, _) = brokers else { return [endpoint] }
+        return cluster.names.indices.map { cluster.endpoint(of: $0 + 1) }
+    }
+
+    /// "HOST:PORT" of each node for AMQP clients.
+    package var amqpAddresses: [String] {
+        switch brokers {
+        case .alone(let broker, _): [broker.amqpAddress].compactMap { $0?.bracketingHost }
+        case .cluster(let cluster, _): cluster.amqpAddresses
+        }
+    }
+
+    /// "HOST:PORT" of each node for AMQP clients with TLS.
+    package var amqpsAddresses: [String] {
+        switch brokers {
+        case .alone(let broker, _): [broker.amqpsAddress].compactMap { $0?.bracketingHost }
+        case .cluster(let cluster, _): cluster.amqpsAddresses
+        }
+    }
+
+    /// The name and the event loop of each node.
+    package var nodes: [(name: String, loop: any NodeLoop)] {
+        switch brokers {
+        case .alone(let broker, _): [(broker.endpoint.address, broker.loop)]
+        case .cluster(let cluster, _): cluster.members.map { ($0.name, $0.loop) }
+        }
+    }
+
+    /// "HOST:PORT" of each node's management API.
+    package var httpAddresses: [String] {
+        switch brokers {
+        case .alone(_, let management): management.filter { !$0.isEncrypted }.map(\.address)
+        case .cluster(_, let management): management?.addresses ?? []
+        }
+    }
+
+    /// The line that says where the broker listens: `ready amqp=HOST:PORT[,…] http=…`, with TLS also `amqp/ssl=…` and
+    /// `https=…`. The names are those of RabbitMQ's listeners.
+    package var readyLine: String {
+        let https: [String] =
+            switch brokers {
+            case .alone(_, let management): management.filter(\.isEncrypted).map(\.address)
+            case .cluster(_, let management): management?.encryptedAddresses ?? []
+            }
+        let kinds = [
+            ("amqp", amqpAddresses), ("http", httpAddresses), ("amqp/ssl", amqpsAddresses), ("https", https),
+            ("prometheus", metrics.map(\.address)),
+        ]
+        return kinds.filter { !$1.isEmpty }.reduce("ready") { line, kind in
+            "\(line) \(kind.0)=" + kind.1.map(\.bracketingHost).joined(separator: ",")
+        }
+    }
+
+    /// What was found in the data directories.
+    private var recovered: [RecoverySummary] {
+        switch brokers {
+        case .alone(let broker, _): [broker.recovered].compactMap { $0 }
+        case .cluster(let cluster, _): cluster.recovered
+        }
+    }
+
+    /// A message about what was recovered from the data directories; nil if there is nothing to report.
+    package var recoveryReport: String? {
+        // Every node of a cluster knows all queues, and has messages of its own.
+        let found = RecoverySummary.sum(recovered)
+        var parts: [String] = []
+        if found.messages > 0 || found.queues > 0 {
+            func count(_ count: Int, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
+            parts.append("\(count(found.queues, "queue")) and \(count(found.messages, "message")) are back")
+        }
+        if found.unreadable > 0 { parts.append("\(found.unreadable) records make no sense and were left out") }
+        for damage in found.damage {
+            parts.append(damage == .gone ? "\(damage)" : "left out, because it is damaged: \(damage)")
+        }
+        if found.lostMetadata > 0 {
+            parts.append(
+                "\(found.lostMetadata) node\(found.lostMetadata == 1 ? " gets" : "s get") what the cluster has agreed upon anew "
+                    + "from the others")
+        }
+        return parts.isEmpty ? nil : parts.joined(separator: "; ")
+    }
+
+    /// Waits until the disk of a single node fails: the node is useless then. Returns nil if the node ends without a
+    /// failure. Returns nil at once for a cluster, where only the node with the failed disk ends.
+    package func storageFailure() async -> StorageError? {
+        guard case .alone(let broker, _) = brokers else { return nil }
+        return await broker.storageFailure()
+    }
+
+    /// Adds the counts of this program's clients to the timeline of a cluster; a single node has no timeline.
+    package func countClients(_ counts: @escaping @Sendable () -> ClusterTimeline.Clients) {
+        guard case .cluster(let cluster, _) = brokers else { return }
+        cluster.countClients(counts)
+    }
+
+    /// Stops everything, the management API first.
+    package func stop() async throws {
+        for listener in metrics { await listener.stop() }
+        switch brokers {
+        case .alone(let broker, let management):
+            for listener in management { await listener.stop() }
+            try await broker.stop()
+        case .cluster(let cluster, let management):
+            await management?.stop()
+            try await cluster.stop()
+        }
+    }
+}

@@ -1,0 +1,94 @@
+internal import HTTPTypes
+internal import HummingbirdCore
+internal import NIOCore
+internal import WarrenManagementModel
+
+/// The reply to a request.
+struct APIReply: Sendable {
+    var status: Int
+    var headers = HTTPFields()
+    /// JSON, the text of metrics, or nothing.
+    var body: [UInt8] = []
+    /// Whether the body is a page of a list, with its counts.
+    var isPage = false
+
+    /// Done; there was nothing to create.
+    static let done = APIReply(status: 204)
+    /// Created.
+    static let created = APIReply(status: 201)
+
+    var response: Response {
+        Response(status: .init(code: status), headers: headers, body: .init(byteBuffer: ByteBuffer(bytes: body)))
+    }
+
+    /// A value as JSON.
+    static func json(_ value: some Encodable, status: Int = 200) throws(APIFailure) -> APIReply {
+        do {
+            return APIReply(
+                status: status, headers: [.contentType: "application/json", .cacheControl: "no-cache"],
+                body: try JSONWriter.write(value))
+        } catch {
+            // Only a number that JSON does not have can fail here, such as NaN, and no reply has one.
+            throw APIFailure(status: 500, error: "internal_error", reason: "the answer cannot be written")
+        }
+    }
+}
+
+/// A refusal in RabbitMQ's shape: `{"error": …, "reason": …}`.
+struct APIFailure: Error, Hashable {
+    var status: Int
+    var error: String
+    var reason: String
+
+    static let notFound = APIFailure(status: 404, error: "Object Not Found", reason: "Not Found")
+    static let notAllowed = APIFailure(status: 405, error: "Method Not Allowed", reason: "Method Not Allowed")
+    static let unauthorized = APIFailure(status: 401, error: "not_authorized", reason: "Login failed")
+
+    static func bad(_ reason: String) -> APIFailure { APIFailure(status: 400, error: "bad_request", reason: reason) }
+
+    init(status: Int, error: String, reason: String) {
+        self.status = status
+        self.error = error
+        self.reason = reason
+    }
+
+    /// The HTTP form of an endpoint's error.
+    init(_ error: EndpointError) {
+        switch error {
+        case .notFound:
+            self = .notFound
+        case .refused(_, let reason), .notBegun(_, let reason):
+            self = .bad(Self.withoutCode(reason))
+        case .forbidden(_, tagNeeded: .some):
+            self = .notYours
+        case .forbidden, .unauthorized:
+            self.init(status: 401, error: "not_authorised", reason: "Access refused.")
+        case .throttled:
+            self.init(status: 429, error: "too_many_requests", reason: error.message)
+        case .unreachable, .noManagement, .timedOut, .cancelled:
+            self.init(status: 503, error: "service_unavailable", reason: error.message)
+        case .server, .malformed, .notRecorded:
+            self.init(status: 500, error: "internal_error", reason: error.message)
+        }
+    }
+
+    /// Removes the name of the reply code, such as "PRECONDITION_FAILED - ", as RabbitMQ does here.
+    private static func withoutCode(_ reason: String) -> String {
+        let parts = reason.split(separator: " ", maxSplits: 2, omittingEmptySubsequences: false)
+        guard parts.count == 3, parts[1] == "-", parts[0].allSatisfy({ $0.isUppercase || $0 == "_" }) else {
+            return reason
+        }
+        return String(parts[2])
+    }
+
+    var reply: APIReply {
+        struct Body: Encodable {
+            var error: String
+            var reason: String
+        }
+        var reply = (try? APIReply.json(Body(error: error, reason: reason), status: status)) ?? APIReply(status: status)
+        // Nagios' and Icinga's checks send their password only to this realm.
+        if status == 401 { reply.headers[.wwwAuthenticate] = "Basic realm=\"RabbitMQ Management\"" }
+        return reply
+    }
+}

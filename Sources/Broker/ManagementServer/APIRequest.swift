@@ -1,0 +1,133 @@
+internal import WarrenManagementModel
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
+
+/// One request to the API, as the routes see it: without types of the HTTP library.
+struct APIRequest: Sendable {
+    /// The parts of the path, each percent-decoded, so that a vhost "/" is one part.
+    let path: [String]
+    /// The last value of each name in the query.
+    let query: [String: String]
+    private let queryPairs: [(name: String, value: String)]
+    /// The reason that a client is told when its connection is closed (`X-Reason`).
+    let reason: String?
+    let client: Client
+    var body: [UInt8]
+    /// Who sends it, once the password has been checked.
+    var user = ""
+    /// The parts of the path that its ``Route`` names.
+    var parameters: [String: String] = [:]
+
+    /// Reads a request line's target. Nil where the path is not below `/api` or `/metrics`, or is not percent-encoded
+    /// UTF-8.
+    init?(target: String, reason: String? = nil, body: [UInt8] = [], client: Client = Client()) {
+        let parts = target.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
+        guard let path = parts.first, path.hasPrefix("/") else { return nil }
+        var segments: [String] = []
+        for part in path.dropFirst().split(separator: "/", omittingEmptySubsequences: false) {
+            guard let decoded = String(part).percentDecoded else { return nil }
+            segments.append(decoded)
+        }
+        // "/api/queues/" is "/api/queues".
+        if segments.last == "" { segments.removeLast() }
+        guard segments.first == "metrics" || segments.first == "api" && segments.count > 1 else { return nil }
+        var pairs: [(name: String, value: String)] = []
+        for pair in parts.dropFirst().first?.split(separator: "&") ?? [] {
+            let sides = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            let value = sides.count > 1 ? String(sides[1]).replacingPlus : ""
+            guard let name = String(sides[0]).percentDecoded, let value = value.percentDecoded else { return nil }
+            pairs.append((name, value))
+        }
+        self.path = segments
+        query = Dictionary(pairs) { $1 }
+        queryPairs = pairs
+        self.reason = reason
+        self.body = body
+        self.client = client
+    }
+
+    /// All values of a name in the query.
+    func values(of name: String) -> [String] { queryPairs.filter { $0.name == name }.map(\.value) }
+
+    /// The text that the path has for ":name" in the route. Throws if the route has no such part.
+    func parameter(_ name: String) throws(APIFailure) -> String {
+        guard let text = parameters[name] else {
+            throw APIFailure(status: 500, error: "internal_error", reason: "the route has no part :\(name)")
+        }
+        return text
+    }
+
+    /// The queue, exchange or policy that the path names by ":vhost" and ":name".
+    func object() throws(APIFailure) -> ObjectID {
+        ObjectID(vhost: try parameter("vhost"), name: try parameter("name"))
+    }
+
+    /// Most values in a body. Parsed JSON takes up to 40 times the memory of its text, and the largest arguments of a
+    /// queue have fewer.
+    static let maxValues = 131_072
+
+    /// The body as JSON. Throws `not_json`, as RabbitMQ does, or the problem of a field.
+    func json<Value: Decodable>(_ type: Value.Type, maxValues: Int = maxValues) throws(APIFailure) -> Value {
+        // The decoder also reads UTF-16 and UTF-32, which `JSONExtent` would measure wrongly. JSON in UTF-8 has no zeros.
+        guard !body.contains(0) else { throw .bad("not_json") }
+        let extent = JSONExtent(body)
+        guard extent.values <= maxValues else { throw .bad("more than \(maxValues) values") }
+        guard extent.depth <= JSONExtent.maxDepth else { throw .bad("nested more than \(JSONExtent.maxDepth) deep") }
+        do {
+            // An empty body means no settings.
+            return try JSONDecoder().decode(type, from: Data(body.isEmpty ? Array("{}".utf8) : body))
+        } catch let failure as APIFailure {
+            throw failure
+        } catch DecodingError.keyNotFound(let key, _) {
+            throw .bad("[{key_missing,\(key.stringValue)}]")
+        } catch DecodingError.typeMismatch(_, let context), DecodingError.valueNotFound(_, let context) {
+            throw .bad("'\(context.codingPath.map(\.stringValue).joined(separator: "."))' has the wrong type")
+        } catch {
+            throw .bad("not_json")
+        }
+    }
+}
+
+extension String {
+    /// The text without percent-encoding; nil if the encoding is broken or not UTF-8.
+    var percentDecoded: String? {
+        guard utf8.contains(UInt8(ascii: "%")) else { return self }
+        var bytes: [UInt8] = []
+        var rest = Substring(self).utf8
+        func digit() -> Int? { rest.popFirst().flatMap { Character(Unicode.Scalar($0)).hexDigitValue } }
+        while let byte = rest.popFirst() {
+            guard byte == UInt8(ascii: "%") else {
+                bytes.append(byte)
+                continue
+            }
+            guard let high = digit(), let low = digit() else { return nil }
+            bytes.append(UInt8(high << 4 | low))
+        }
+        return String(validating: bytes, as: UTF8.self)
+    }
+
+    var replacingPlus: String { String(map { $0 == "+" ? " " : $0 }) }
+
+    /// The text with everything but letters, digits and `-._` percent-encoded, a space as `+`
+    /// (`mochiweb_util:quote_plus`, which RabbitMQ names bindings with).
+    var quotedPlus: String {
+        var text = ""
+        for byte in utf8 {
+            switch byte {
+            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
+                UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "."), UInt8(ascii: "_"):
+                text.unicodeScalars.append(Unicode.Scalar(byte))
+            case UInt8(ascii: " "):
+                text += "+"
+            default:
+                let digits = Array("0123456789ABCDEF")
+                text += "%\(digits[Int(byte >> 4)])\(digits[Int(byte & 15)])"
+            }
+        }
+        return text
+    }
+}

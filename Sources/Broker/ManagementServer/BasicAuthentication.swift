@@ -1,0 +1,72 @@
+internal import HTTPTypes
+internal import Hummingbird
+internal import HummingbirdCore
+internal import Synchronization
+internal import WarrenAuth
+internal import WarrenManagementModel
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
+
+/// Who may use the API: basic authentication (RFC 7617).
+final class BasicAuthentication: RouterMiddleware {
+    typealias Context = APIContext
+
+    private let settings: ManagementSettings
+    private let failures = Mutex(FailedLogins())
+    private let begin = ContinuousClock.now
+
+    init(_ settings: ManagementSettings) { self.settings = settings }
+
+    func handle(
+        _ request: Request, context: Context, next: (Request, Context) async throws -> Response
+    ) async throws -> Response {
+        var context = context
+        context.account = try await account(
+            request.headers[.authorization], from: context.source.request.client, at: context.source.api.endpoint)
+        return try await next(request, context)
+    }
+
+    /// The user that the header names. Throws if the password is wrong, if the user may not log in from there, or has
+    /// no tag for the API. Each wrong password delays the answer longer.
+    private func account(
+        _ authorization: String?, from client: Client, at endpoint: any Authorizing
+    ) async throws(APIFailure) -> Account {
+        guard let authorization else { throw .unauthorized }
+        let given = Self.credentials(authorization)
+        if let (name, password) = given, Users.mayLogIn(name, isFromThisMachine: client.isOnThisMachine) {
+            let account: Account?
+            do {
+                account = try await settings.lastInjector.account(of: name, at: endpoint, for: client)
+            } catch {
+                throw APIFailure(error)
+            }
+            let hash = account.flatMap {
+                PasswordHash(base64: $0.user.passwordHash, algorithm: $0.user.hashingAlgorithm ?? "")
+            }
+            if PasswordHash.accepts(hash, password: password), let account {
+                guard account.has(.management) else { throw .refused("Not management user") }
+                return account
+            }
+        }
+        let now = UInt64((ContinuousClock.now - begin) / .milliseconds(1))
+        let wait = failures.withLock { $0.note(given?.name ?? "", from: client.address, at: now) }
+        settings.loginRefused(given?.name ?? "", client.address)
+        // The sleep is cancelled only if the client has gone; no answer is needed then.
+        try? await Task.sleep(for: .milliseconds(wait))
+        guard given?.name == Users.guest, !client.isOnThisMachine else { throw .unauthorized }
+        throw APIFailure(status: 401, error: "not_authorized", reason: "User can only log in via localhost")
+    }
+
+    private static func credentials(_ authorization: String) -> (name: String, password: Data)? {
+        guard authorization.lowercased().hasPrefix("basic "),
+            let decoded = Data(base64Encoded: String(authorization.dropFirst("basic ".count))),
+            let colon = decoded.firstIndex(of: UInt8(ascii: ":")),
+            let name = String(validating: decoded[..<colon], as: UTF8.self)
+        else { return nil }
+        return (name, decoded[decoded.index(after: colon)...])
+    }
+}

@@ -1,0 +1,81 @@
+internal import HTTPTypes
+internal import Hummingbird
+internal import HummingbirdCore
+internal import WarrenPOSIX
+
+/// Refuses requests that another web site makes an administrator's browser send.
+struct BrowserGuard: RouterMiddleware {
+    typealias Context = APIContext
+
+    /// The names of this machine, in lower case.
+    private let hosts: Set<String>
+    /// False for a port that changes nothing.
+    private let checksOrigin: Bool
+
+    /// `hosts` are names of this machine besides "localhost" and its own.
+    init(hosts: [String], checksOrigin: Bool = true) {
+        self.checksOrigin = checksOrigin
+        let own = Self.ownName
+        let names = hosts + ["localhost", own, String(own.prefix { $0 != "." })]
+        self.hosts = Set(names.compactMap(Self.host))
+    }
+
+    func handle(
+        _ request: Request, context: Context, next: (Request, Context) async throws -> Response
+    ) async throws -> Response {
+        let (origin, contentType) = (request.headers[.origin], request.headers[.contentType])
+        if let refusal = refusal(authority: request.head.authority, origin: origin, contentType: contentType) {
+            throw refusal
+        }
+        return try await next(request, context)
+    }
+
+    /// Why a request is refused; nil if it is allowed. `authority` is its `Host` header.
+    func refusal(authority: String?, origin: String?, contentType: String?) -> APIFailure? {
+        // A web page may send forms and plain text to any server. For other types of content the browser first asks for
+        // permission, which is refused (Fetch Standard, "CORS-safelisted request-header").
+        if checksOrigin, origin != nil, contentType.map(Self.mediaType) != "application/json" {
+            return APIFailure(
+                status: 403, error: "not_allowed",
+                reason: "a request with an Origin header needs 'Content-Type: application/json'")
+        }
+        // A web site can let its own host name point to this machine (DNS rebinding), but not an address.
+        guard let authority, let host = Self.host(in: authority), !hosts.contains(host), !Self.isAddress(host) else {
+            return nil
+        }
+        // The status for a request to the wrong host (RFC 9110 §15.5.20).
+        return APIFailure(
+            status: 421, error: "misdirected_request",
+            reason: "'\(host)' is not known as a name of this machine: use its address, or start the broker with "
+                + "--http-host \(host)")
+    }
+
+    private static func mediaType(_ contentType: String) -> String {
+        let type = contentType.prefix { $0 != ";" }
+        return type.filter { !$0.isWhitespace }.lowercased()
+    }
+
+    /// The name or the address without a port and without brackets; nil where there is none.
+    private static func host(in authority: String) -> String? {
+        var host = Substring(authority.lowercased())
+        if host.first == "[" {
+            host = host.dropFirst().prefix { $0 != "]" }
+        } else if let colon = host.lastIndex(of: ":"), host.firstIndex(of: ":") == colon {
+            host = host[..<colon]
+        }
+        if host.last == "." { host.removeLast() }
+        return host.isEmpty ? nil : String(host)
+    }
+
+    private static func isAddress(_ host: String) -> Bool {
+        var address = in6_addr()
+        return inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1
+    }
+
+    private static var ownName: String {
+        var name = [CChar](repeating: 0, count: 256)
+        // Without a name of its own, the machine has only the other names.
+        guard gethostname(&name, name.count - 1) == 0 else { return "localhost" }
+        return name.withUnsafeBytes { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
+    }
+}

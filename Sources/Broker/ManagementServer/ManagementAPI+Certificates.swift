@@ -1,0 +1,66 @@
+internal import Foundation
+internal import WarrenManagementModel
+internal import WarrenServerTLS
+
+/// The health check for certificates, with RabbitMQ's answers.
+extension ManagementAPI {
+    private struct CertificateCheck: Encodable {
+        var status: String
+        var reason: String?
+        var expired: [ExpiringPort]?
+    }
+
+    private struct ExpiringPort: Encodable {
+        var node: String?
+        var `protocol`: String?
+        var interface: String?
+        var port: Int?
+        var certfile: String
+        var cacertfile: String?
+        var certificateEnds: [String]
+        var authorityEnds: [String]
+
+        enum CodingKeys: String, CodingKey {
+            case node, `protocol`, interface, port, certfile, cacertfile
+            case certificateEnds = "certfile_expires_on"
+            case authorityEnds = "cacertfile_expires_on"
+        }
+    }
+
+    private static let daysPerUnit: [String: Double] = ["days": 1, "weeks": 7, "months": 365 / 12, "years": 365]
+
+    /// 503 if a certificate in use ends within the time. A renewed file counts once it was reloaded.
+    func checkCertificates(_ request: APIRequest) async throws -> APIReply {
+        guard let count = Int(try request.parameter("within")) else {
+            throw APIFailure.bad("Invalid expiration value.")
+        }
+        guard let days = Self.daysPerUnit[try request.parameter("unit").lowercased()] else {
+            throw APIFailure.bad("Time unit not recognised. Supported units: days, weeks, months, years.")
+        }
+        let limit = Date().timeIntervalSince1970 + Double(count) * days * 86_400
+        func ending(_ ends: [Int]) -> [String] { ends.filter { Double($0) < limit }.map(Self.time) }
+        guard let tls else { return try .json(CertificateCheck(status: "ok")) }
+        let expiry = tls.expiry
+        let (certificates, authorities) = (ending(expiry.certificates), ending(expiry.authorities))
+        if certificates.isEmpty, authorities.isEmpty { return try .json(CertificateCheck(status: "ok")) }
+        let overview = try await overviewWithListeners()
+        let expired = overview.listeners
+            .filter { $0.node == overview.node && ["amqp/ssl", "https"].contains($0.protocol) }
+            .map {
+                ExpiringPort(
+                    node: $0.node, protocol: $0.protocol, interface: $0.ipAddress, port: $0.port,
+                    certfile: tls.options.certificate, cacertfile: tls.options.clients?.authorities,
+                    certificateEnds: certificates, authorityEnds: authorities)
+            }
+        return try .json(
+            CertificateCheck(status: "failed", reason: "Certificates expiring", expired: expired), status: 503)
+    }
+
+    /// "2030-01-15 1:29:51" in UTC: RabbitMQ writes the hour without a leading zero.
+    private static func time(_ seconds: Int) -> String {
+        Date(timeIntervalSince1970: Double(seconds)).formatted(
+            .iso8601.dateTimeSeparator(.space).year().month().day()
+                .time(includingFractionalSeconds: false)
+        ).replacing(" 0", with: " ")
+    }
+}

@@ -1,0 +1,238 @@
+internal import HTTPTypes
+internal import WarrenManagementModel
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
+
+/// `/api/exchanges` and `/api/bindings`.
+extension ManagementAPI {
+    /// The exchange that a path names. The default exchange's empty name cannot stand in a path.
+    private func id(_ request: APIRequest) throws -> ObjectID {
+        var id = try request.object()
+        if id.name == "amq.default" { id.name = "" }
+        return id
+    }
+
+    func exchanges(_ request: APIRequest) async throws -> APIReply {
+        try await list(request, endpoint.exchanges, id: \.id)
+    }
+
+    func exchange(_ request: APIRequest) async throws -> APIReply {
+        let id = try id(request)
+        return try .json(try await all(endpoint.exchanges, vhost: id.vhost).first { $0.name === id.name }.orNotFound())
+    }
+
+    private struct ExchangeBody: Decodable {
+        var type: String?
+        var durable: LenientBool?
+        var autoDelete: LenientBool?
+        var `internal`: LenientBool?
+        var arguments: LenientObject?
+
+        enum CodingKeys: String, CodingKey {
+            case type, durable, `internal`, arguments
+            case autoDelete = "auto_delete"
+        }
+    }
+
+    func declareExchange(_ request: APIRequest) async throws -> APIReply {
+        let id = try id(request)
+        let body = try request.json(ExchangeBody.self)
+        try await find(vhost: id.vhost)
+        let settings = ExchangeSettings(
+            type: body.type ?? "direct", durable: body.durable?.value ?? false,
+            autoDelete: body.autoDelete?.value ?? false, internal: body.internal?.value ?? false,
+            arguments: body.arguments?.value ?? [:])
+        if id.name.isReserved { return try await redeclare(builtIn: id, settings) }
+        let isKnown = try await exists { try await endpoint.bindings(.fromExchange(id)) }
+        try await endpoint.declareExchange(vhost: id.vhost, name: id.name, settings: settings)
+        return isKnown ? .done : .created
+    }
+
+    /// An exchange of the broker's own, such as "amq.topic", may be declared again as it is.
+    private func redeclare(builtIn id: ObjectID, _ settings: ExchangeSettings) async throws -> APIReply {
+        let exchanges = try await all(endpoint.exchanges, vhost: id.vhost)
+        guard !id.name.isEmpty, let known = exchanges.first(where: { $0.name === id.name }) else {
+            throw APIFailure.reservedName
+        }
+        guard known.type == settings.type, known.durable == settings.durable, known.autoDelete == settings.autoDelete,
+            known.internal == settings.internal, settings.arguments["alternate-exchange"] == nil
+        else { throw APIFailure.bad("inequivalent settings for exchange '\(id.name)' in vhost '\(id.vhost)'") }
+        return .done
+    }
+
+    func deleteExchange(_ request: APIRequest) async throws -> APIReply {
+        let id = try id(request)
+        if id.name.isReserved {
+            _ = try await endpoint.bindings(.toExchange(id))
+            throw APIFailure.reservedName
+        }
+        try await endpoint.deleteExchange(
+            vhost: id.vhost, name: id.name, ifUnused: request.query["if-unused"] == "true")
+        return .done
+    }
+
+    func bindingsFromExchange(_ request: APIRequest) async throws -> APIReply {
+        try .json(try await endpoint.bindings(.fromExchange(try id(request))).listed)
+    }
+
+    func bindingsToExchange(_ request: APIRequest) async throws -> APIReply {
+        try .json(try await endpoint.bindings(.toExchange(try id(request))).listed)
+    }
+
+    private struct MessageBody: Decodable {
+        var properties: LenientObject
+        var routingKey: String
+        var payload: String
+        var payloadEncoding: String
+
+        enum CodingKeys: String, CodingKey {
+            case properties, payload
+            case routingKey = "routing_key"
+            case payloadEncoding = "payload_encoding"
+        }
+    }
+
+    private struct Routed: Encodable {
+        var routed: Bool
+    }
+
+    func publish(_ request: APIRequest) async throws -> APIReply {
+        let id = try id(request)
+        let body = try request.json(MessageBody.self)
+        let payload: [UInt8]
+        switch body.payloadEncoding {
+        case "string":
+            payload = Array(body.payload.utf8)
+        case "base64":
+            guard let data = Data(base64Encoded: body.payload) else { throw APIFailure.bad("payload is not base64") }
+            payload = Array(data)
+        default:
+            throw APIFailure.bad("unsupported_payload_encoding")
+        }
+        var properties = body.properties.value
+        if properties["headers"] == [] { properties["headers"] = [:] }
+        let message = OutgoingMessage(routingKey: body.routingKey, payload: payload, properties: properties)
+        var routed = false
+        guard try await exists({ routed = try await endpoint.publish(message, vhost: id.vhost, exchange: id.name) })
+        else {
+            try await find(vhost: id.vhost)
+            // RabbitMQ publishes over a channel, and reports the channel's error.
+            throw APIFailure.bad("404 NOT_FOUND - no exchange '\(id.name)' in vhost '\(id.vhost)'")
+        }
+        return try .json(Routed(routed: routed))
+    }
+
+    // MARK: Bindings
+
+    func bindings(_ request: APIRequest) async throws -> APIReply {
+        try .json(try await endpoint.bindings(.all(vhost: try await vhostAsked(request))).listed)
+    }
+
+    func bindingsBetween(_ request: APIRequest) async throws -> APIReply { try .json(try await between(request)) }
+
+    func binding(_ request: APIRequest) async throws -> APIReply { try .json(try await find(request)) }
+
+    func unbind(_ request: APIRequest) async throws -> APIReply {
+        try await endpoint.unbind(try await find(request))
+        return .done
+    }
+
+    private struct BindBody: Decodable {
+        var routingKey: String?
+        var arguments: LenientObject?
+
+        enum CodingKeys: String, CodingKey {
+            case arguments
+            case routingKey = "routing_key"
+        }
+    }
+
+    func bind(_ request: APIRequest) async throws -> APIReply {
+        let (source, destination) = try (request.parameter("source"), destination(request))
+        let body = try request.json(BindBody.self)
+        if source == "amq.default" || !destination.isQueue && destination.id.name == "amq.default" {
+            throw APIFailure.reservedName
+        }
+        let binding = BindingInfo(
+            vhost: destination.id.vhost, source: source, destination: destination.id.name,
+            destinationType: destination.isQueue ? .queue : .exchange, routingKey: body.routingKey ?? "",
+            arguments: body.arguments?.value ?? [:])
+        try await endpoint.bind(binding)
+        // Relative to the request's path. Terraform's provider reads the `properties_key` from it.
+        let place = [binding.destination, binding.named.propertiesKey ?? "~"]
+            .map { $0.quotedPlus.replacing("+", with: "%20").replacing("%7E", with: "~") }
+        return APIReply(status: 201, headers: [.location: place.joined(separator: "/")])
+    }
+
+    /// The destination that the path names: "q" is a queue, "e" an exchange.
+    private func destination(_ request: APIRequest) throws -> (id: ObjectID, isQueue: Bool) {
+        let kind = try request.parameter("kind")
+        guard ["q", "e"].contains(kind) else { throw APIFailure.notFound }
+        return (
+            ObjectID(vhost: try request.parameter("vhost"), name: try request.parameter("destination")), kind == "q"
+        )
+    }
+
+    /// The bindings between the two ends that the path names; none if an end is missing. Ansible's module fails on a 404.
+    private func between(_ request: APIRequest) async throws -> [BindingInfo] {
+        let (id, isQueue) = try destination(request)
+        var source = try request.parameter("source")
+        if source == "amq.default" { source = "" }
+        var bindings: [BindingInfo] = []
+        _ = try await exists { bindings = try await endpoint.bindings(isQueue ? .toQueue(id) : .toExchange(id)) }
+        return bindings.filter { $0.source === source }.listed
+    }
+
+    /// The binding that the path names by its `properties_key`. That key is percent-encoded itself, and clients encode
+    /// it once more or not at all: "a.%252A", "a.%2A" and "a.*" name the same binding.
+    private func find(_ request: APIRequest) async throws -> BindingInfo {
+        // Bytes: texts that only look alike are equal in Swift, and are two bindings.
+        func decoded(_ key: String) -> [[UInt8]?] {
+            key.split(separator: "~", omittingEmptySubsequences: false).map { part in
+                String(part).replacingPlus.percentDecoded.map { Array($0.utf8) }
+            }
+        }
+        let key = decoded(try request.parameter("key"))
+        return try await between(request).first { $0.propertiesKey.map(decoded) == key }.orNotFound()
+    }
+}
+
+extension String {
+    /// Whether this name of an exchange belongs to the broker.
+    fileprivate var isReserved: Bool { isEmpty || hasPrefix("amq.") }
+}
+
+extension APIFailure {
+    /// RabbitMQ's answer to a change of a queue or an exchange whose name belongs to the broker.
+    static let reservedName = APIFailure(status: 401, error: "not_authorised", reason: "Access refused.")
+}
+
+extension [BindingInfo] {
+    /// With their `properties_key`, and in the order of RabbitMQ's lists.
+    var listed: [BindingInfo] {
+        map(\.named).sorted {
+            ($0.vhost, $0.source, $0.destination, $0.routingKey, $0.propertiesKey ?? "")
+                < ($1.vhost, $1.source, $1.destination, $1.routingKey, $1.propertiesKey ?? "")
+        }
+    }
+}
+
+extension BindingInfo {
+    /// The binding with its `properties_key`, which identifies it among the bindings between the same ends: its routing
+    /// key, followed by a hash of its arguments if there are any.
+    var named: BindingInfo {
+        var named = self
+        if arguments.isEmpty {
+            named.propertiesKey = routingKey.isEmpty ? "~" : routingKey.quotedPlus
+        } else {
+            var hash: UInt64 = 0xCBF2_9CE4_8422_2325
+            for byte in JSONValue.object(arguments).description.utf8 { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01B3 }
+            named.propertiesKey = routingKey.quotedPlus + "~" + String(hash, radix: 36)
+        }
+        return named
+    }
+}

@@ -1,0 +1,220 @@
+internal import WarrenManagementModel
+
+/// The health checks (https://www.rabbitmq.com/docs/monitoring#health-checks). A check answers 200 with
+/// `{"status": "ok"}`, or 503 with `{"status": "failed", "reason": …}`. Most are about the node that answers.
+extension ManagementAPI {
+    // MARK: Alarms
+
+    func checkAlarms(_ request: APIRequest) async throws -> APIReply {
+        try await check { _ in .alarms(of: try await endpoint.nodes(), "There are alarms in effect in the cluster") }
+    }
+
+    func checkLocalAlarms(_ request: APIRequest) async throws -> APIReply {
+        try await check { own in
+            .alarms(of: try await endpoint.nodes().filter { $0.name == own.name }, Verdict.alarmOnNode)
+        }
+    }
+
+    /// The check of RabbitMQ before 3.8.10: a node runs and has no alarm.
+    func checkNode(_ request: APIRequest) async throws -> APIReply {
+        try await check { own in
+            let node = try await node(named: request.parameters["name"] ?? own.name)
+            guard node.running == true else { return .failed("node \(node.name) is down") }
+            guard own.isServing || node.name != own.name else { return .notServing }
+            return .alarms(of: [node], Verdict.alarmOnNode)
+        }
+    }
+
+    // MARK: Listeners
+
+    func checkPortListener(_ request: APIRequest) async throws -> APIReply {
+        guard let port = Int(try request.parameter("port")) else { throw APIFailure.bad("Invalid port") }
+        return try await check { own in
+            let ports = try await listeners(of: own).compactMap(\.port)
+            guard !ports.contains(port) else { return .ok(["port": .integer(port)]) }
+            return .failed(
+                "No active listener", ["missing": .integer(port), "ports": .array(ports.map { .integer($0) })])
+        }
+    }
+
+    /// Takes one protocol, or several with commas between them as RabbitMQ 4 does.
+    func checkProtocolListener(_ request: APIRequest) async throws -> APIReply {
+        let wanted = try request.parameter("protocol").split(separator: ",", omittingEmptySubsequences: false)
+            .map { Self.protocolNames[$0.lowercased()] ?? $0.lowercased() }
+        return try await check { own in
+            let open = try await listeners(of: own).compactMap(\.protocol)
+            let missing = wanted.filter { !open.contains($0) }
+            guard !missing.isEmpty else { return .ok(["protocol": .string(wanted.joined(separator: ","))]) }
+            return .failed(
+                "No active listener",
+                ["missing": .string(missing.joined(separator: ",")), "protocols": .array(open.map { .string($0) })])
+        }
+    }
+
+    /// Other names that RabbitMQ takes for the protocols that Warren has.
+    private static let protocolNames = [
+        "amqp091": "amqp", "amqp0.9.1": "amqp", "amqp0-9-1": "amqp", "amqp0_9_1": "amqp", "amqps": "amqp/ssl",
+        "http1": "http", "http1.1": "http", "http_api": "http", "management": "http",
+    ]
+
+    private func listeners(of own: NodeCondition) async throws -> [Listener] {
+        try await unrestricted.overviewWithListeners().listeners.filter { $0.node == own.name }
+    }
+
+    // MARK: Serving clients
+
+    /// A node serves all its virtual hosts or none.
+    func checkVirtualHosts(_ request: APIRequest) async throws -> APIReply {
+        try await check { own in
+            guard !own.isServing else { return .ok() }
+            let names = try await endpoint.vhosts().map { JSONValue.string($0.name) }
+            return .failed("Some virtual hosts are down", ["virtual-hosts": .array(names)])
+        }
+    }
+
+    /// Also the check of the metadata store: a node serves as soon as its metadata has caught up.
+    func checkInService(_ request: APIRequest) async throws -> APIReply {
+        try await check { $0.isServing ? .ok() : .notServing }
+    }
+
+    func checkConnectionLimit(_ request: APIRequest) async throws -> APIReply {
+        try await check { $0.isAtConnectionLimit ? .atConnectionLimit : .ok() }
+    }
+
+    func checkReadyForClients(_ request: APIRequest) async throws -> APIReply {
+        try await check { own in
+            guard own.isServing else { return .notServing }
+            guard try await listeners(of: own).contains(where: { ["amqp", "amqp/ssl"].contains($0.protocol) }) else {
+                return .failed("no active listeners for AMQP/AMQPS")
+            }
+            return own.isAtConnectionLimit ? .atConnectionLimit : .ok()
+        }
+    }
+
+    func checkClusterSize(_ request: APIRequest) async throws -> APIReply {
+        try await check { own in
+            let nodes = try await endpoint.nodes()
+            let separated = nodes.first { $0.name == own.name }?.partitions ?? []
+            let online = nodes.count { $0.running == true && !separated.contains($0.name) }
+            guard online < nodes.count else { return .ok() }
+            return .failed(
+                "target cluster size not reached: \(online) of \(nodes.count) nodes are online",
+                ["online": .integer(online), "target": .integer(nodes.count)])
+        }
+    }
+
+    /// Declares the queue "aliveness-test", publishes a message to it, and takes a message from it. The queue stays, as
+    /// in RabbitMQ.
+    func testAliveness(_ request: APIRequest) async throws -> APIReply {
+        let (vhost, queue) = (try request.parameter("vhost"), "aliveness-test")
+        return try await check { _ in
+            try await find(vhost: vhost)
+            try await endpoint.declareQueue(vhost: vhost, name: queue, settings: QueueSettings(durable: false))
+            let message = OutgoingMessage(routingKey: queue, payload: Array("test_message".utf8))
+            _ = try await endpoint.publish(message, vhost: vhost, exchange: "")
+            let got = try await endpoint.getMessages(vhost: vhost, queue: queue, count: 1, mode: .remove, truncate: 0)
+            return got.isEmpty ? .failed("aliveness-test queue is empty") : .ok()
+        }
+    }
+
+    // MARK: Replicated queues
+
+    /// Fails if a quorum queue would have no majority without this node.
+    func checkQuorumCritical(_ request: APIRequest) async throws -> APIReply {
+        try await checkBeforeStop(
+            "There are quorum queues that would lose their quorum if the target node is shut down"
+        ) { queue, own, running in
+            guard let members = queue.members, members.contains(own) else { return false }
+            return (queue.online ?? []).count { $0 != own && running.contains($0) } <= members.count / 2
+        }
+    }
+
+    /// Fails if this node leads a mirrored queue, and no mirror could take over with all messages.
+    func checkMirrorSyncCritical(_ request: APIRequest) async throws -> APIReply {
+        try await checkBeforeStop("There are classic mirrored queues without online synchronised mirrors") {
+            queue, own, running in
+            guard queue.node == own, queue.exclusive != true, let mirrors = queue.synchronisedMirrors else {
+                return false
+            }
+            return !mirrors.contains(where: running.contains)
+        }
+    }
+
+    private func checkBeforeStop(
+        _ reason: String, _ suffers: (QueueInfo, _ own: String, _ running: [String]) -> Bool
+    ) async throws -> APIReply {
+        try await check { own in
+            let nodes = try await endpoint.nodes()
+            guard nodes.count > 1 else { return .ok(["reason": "single node cluster"]) }
+            let running = nodes.filter { $0.running == true }.map(\.name)
+            let queues = try await unrestricted.allQueues(vhost: nil).filter { suffers($0, own.name, running) }
+            return .queues(queues, reason, for: account)
+        }
+    }
+
+    /// Fails if a quorum queue has no leader, or too few members online to keep it. The path may name a virtual host, and
+    /// an expression for the queues' names.
+    func checkQuorumLeaders(_ request: APIRequest) async throws -> APIReply {
+        let pattern = try request.parameters["pattern"].map { try NameExpression($0) }
+        return try await check { _ in
+            let without = try await unrestricted.allQueues(vhost: try await vhostAsked(request)).filter { queue in
+                guard let members = queue.members, let online = queue.online else { return false }
+                return !online.contains { $0 == queue.leader } || online.count <= members.count / 2
+            }
+            return .queues(
+                try pattern?.filter(without, name: \.name) ?? without,
+                "Detected quorum queues without an elected leader", for: account)
+        }
+    }
+
+    /// Runs a check. It fails too if the node does not answer, or refuses a step of the check.
+    private func check(_ judge: (_ own: NodeCondition) async throws -> Verdict) async throws -> APIReply {
+        let verdict: Verdict
+        do {
+            verdict = try await judge(try await ownNode().condition())
+        } catch let error as EndpointError {
+            // A missing permission says nothing about the broker's health.
+            if case .forbidden = error { throw error }
+            verdict = .failed(error.message)
+        }
+        return try .json(verdict.fields, status: verdict.fields["status"] == "ok" ? 200 : 503)
+    }
+}
+
+/// The answer of a health check, in RabbitMQ's words.
+private struct Verdict {
+    let fields: [String: JSONValue]
+
+    static let alarmOnNode = "There are alarms in effect on the node"
+    static let notServing = failed("this node is not currently available to serve")
+    static let atConnectionLimit = failed("node connection limit is reached")
+
+    static func ok(_ details: [String: JSONValue] = [:]) -> Verdict {
+        Verdict(fields: details.merging(["status": "ok"]) { $1 })
+    }
+
+    static func failed(_ reason: String, _ details: [String: JSONValue] = [:]) -> Verdict {
+        Verdict(fields: details.merging(["status": "failed", "reason": .string(reason)]) { $1 })
+    }
+
+    /// Failed if one of the nodes has an alarm.
+    static func alarms(of nodes: [NodeInfo], _ reason: String) -> Verdict {
+        var alarms: [JSONValue] = []
+        for node in nodes {
+            if node.memAlarm == true { alarms.append(["node": .string(node.name), "resource": "memory"]) }
+            if node.diskFreeAlarm == true { alarms.append(["node": .string(node.name), "resource": "disk"]) }
+        }
+        return alarms.isEmpty ? .ok() : .failed(reason, ["alarms": .array(alarms)])
+    }
+
+    /// Failed if there is a queue. Names only those of virtual hosts that the user sees.
+    static func queues(_ queues: [QueueInfo], _ reason: String, for account: Account?) -> Verdict {
+        let named = queues.filter { account?.sees(vhost: $0.vhost) ?? true }.map { queue -> JSONValue in
+            [
+                "readable_name": .string("queue '\(queue.name)' in vhost '\(queue.vhost)'"),
+                "name": .string(queue.name), "virtual_host": .string(queue.vhost), "type": .string(queue.type ?? ""),
+            ]
+        }
+        return queues.isEmpty ? .ok() : .failed(reason, ["queues": .array(named)])
+    }
+}

@@ -1,0 +1,109 @@
+internal import WarrenAuth
+internal import WarrenManagementModel
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
+
+/// `/api/nodes`, and what a node is able to do.
+extension ManagementAPI {
+    func nodes(_ request: APIRequest) async throws -> APIReply {
+        try .json(withProcess(try await endpoint.nodes()).map(ServedNode.init))
+    }
+
+    func node(_ request: APIRequest) async throws -> APIReply {
+        try .json(ServedNode(node: withProcess([try await node(named: try request.parameter("name"))])[0]))
+    }
+
+    /// Only the total: the parts that RabbitMQ names are Erlang's. A node that is down has no figure, but still gets 200,
+    /// because Telegraf would otherwise not record that it is down.
+    func memory(_ request: APIRequest) async throws -> APIReply {
+        let used = try await node(named: try request.parameter("name")).memUsed
+        return try .json(used.map { ["memory": ["total": ["allocated": $0]]] } ?? [:])
+    }
+
+    /// A node; throws 404 if there is none. Nagios' checks can only ask for "rabbit@HOST", so that name stands for the
+    /// answering node on the same host.
+    func node(named name: String) async throws -> NodeInfo {
+        let isAlias = name == "rabbit" + endpoint.address.drop { $0 != "@" }
+        return try await endpoint.nodes().first { $0.name == name || isAlias && $0.name == endpoint.address }
+            .orNotFound()
+    }
+
+    /// The endpoint's own node. Throws 404 if it is in another process.
+    func ownNode() throws(APIFailure) -> any NodeInspecting { try (endpoint as? any NodeInspecting).orNotFound() }
+
+    /// Adds the figures of the process to the running nodes. All nodes of a cluster share them.
+    func withProcess(_ nodes: [NodeInfo]) -> [NodeInfo] {
+        guard endpoint is any NodeInspecting else { return nodes }
+        let (open, most) = (OpenFiles.count, OpenFiles.maxCounts)
+        return nodes.map { node in
+            guard node.running == true else { return node }
+            var node = node
+            (node.fdUsed, node.fdTotal, node.socketsTotal) = (open, most?.files, most?.sockets)
+            node.processors = ProcessInfo.processInfo.activeProcessorCount
+            node.processID = String(ProcessInfo.processInfo.processIdentifier)
+            return node
+        }
+    }
+
+    // MARK: Feature flags and extensions
+
+    /// The feature flags of RabbitMQ 3.10 whose features Warren has, with the part of RabbitMQ that provides them.
+    private static let features: [(name: String, text: String, provider: String)] = [
+        ("drop_unroutable_metric", "Unroutable messages that are dropped are counted", "rabbitmq_management_agent"),
+        ("empty_basic_get_metric", "basic.get on an empty queue is counted", "rabbitmq_management_agent"),
+        ("implicit_default_bindings", "Bindings of the default exchange are not stored", "rabbit"),
+        ("quorum_queue", "Queues of type quorum", "rabbit"),
+        ("user_limits", "Limits for the connections and channels of a user", "rabbit"),
+        ("virtual_host_metadata", "Virtual hosts have a description and tags", "rabbit"),
+    ]
+
+    func featureFlags(_ request: APIRequest) async throws -> APIReply {
+        try .json(
+            Self.features.map {
+                [
+                    "name": $0.name, "desc": $0.text, "doc_url": "", "state": "enabled", "stability": "stable",
+                    "provided_by": $0.provider,
+                ]
+            })
+    }
+
+    /// All features are always enabled.
+    func enableFeatureFlag(_ request: APIRequest) async throws -> APIReply {
+        let name = try request.parameter("name")
+        guard Self.features.contains(where: { $0.name == name }) else { throw APIFailure.bad("unsupported") }
+        return .done
+    }
+
+    /// The list of objects that Warren never has: extensions of web pages, federation links.
+    func emptyList(_ request: APIRequest) async throws -> APIReply { try .json([JSONValue]()) }
+}
+
+/// A node with the fields without which `rabbitmqadmin` 2 refuses the whole list.
+/// `docs/broker/api.md` names the constants.
+private struct ServedNode: Encodable {
+    let node: NodeInfo
+
+    private enum CodingKeys: String, CodingKey {
+        case processLimit = "proc_total"
+        case ratesMode = "rates_mode"
+        case plugins = "enabled_plugins"
+    }
+
+    func encode(to encoder: any Encoder) throws {
+        guard node.running == true else { return try node.encode(to: encoder) }
+        var node = node
+        node.runQueue = node.runQueue ?? 0
+        node.beingDrained = node.beingDrained ?? false
+        // A node without a disk has no limit.
+        node.diskFreeLimit = node.diskFreeLimit ?? 0
+        try node.encode(to: encoder)
+        var fields = encoder.container(keyedBy: CodingKeys.self)
+        try fields.encode(0, forKey: .processLimit)
+        try fields.encode("basic", forKey: .ratesMode)
+        try fields.encode([String](), forKey: .plugins)
+    }
+}

@@ -1,0 +1,166 @@
+internal import WarrenManagementModel
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
+
+/// `/api/queues`.
+extension ManagementAPI {
+    func queues(_ request: APIRequest) async throws -> APIReply {
+        let vhost = try await vhostAsked(request)
+        let isDescending = request.query["sort_reverse"] == "true"
+        let field = request.query["sort"].map(QueueSortField.init(rawValue:)) ?? (isDescending ? nil : .vhost)
+        // The endpoint sorts by the usual fields, and then describes only the queues of the page.
+        guard let paging = try Paging(request.query), let field else {
+            return try .list(try await allQueues(vhost: vhost), request.query, name: \.name)
+        }
+        var wanted = QueuePageRequest(
+            page: paging.page, pageSize: paging.size, sort: field, descending: isDescending, nameFilter: paging.name,
+            usesRegex: paging.usesRegex, vhost: vhost, withStatistics: request.query["disable_stats"] != "true")
+        wanted.matchesBytes = true
+        return try paging.reply(try await endpoint.queues(wanted))
+    }
+
+    /// The whole list, by vhost and name.
+    func allQueues(vhost: String?) async throws -> [QueueInfo] {
+        try await endpoint.everyQueue(vhost: vhost).sorted(byID: \.id)
+    }
+
+    func queue(_ request: APIRequest) async throws -> APIReply {
+        let id = try request.object()
+        return try .json(try await endpoint.queue(vhost: id.vhost, name: id.name))
+    }
+
+    private struct QueueBody: Decodable {
+        var durable: LenientBool?
+        var autoDelete: LenientBool?
+        var arguments: LenientObject?
+        var node: String?
+
+        enum CodingKeys: String, CodingKey {
+            case durable, arguments, node
+            case autoDelete = "auto_delete"
+        }
+    }
+
+    func declareQueue(_ request: APIRequest) async throws -> APIReply {
+        let id = try request.object()
+        let body = try request.json(QueueBody.self)
+        try await find(vhost: id.vhost)
+        if id.name.hasPrefix("amq.") { throw APIFailure.reservedName }
+        let isKnown = try await exists { try await endpoint.queue(vhost: id.vhost, name: id.name) }
+        var settings = QueueSettings(
+            durable: body.durable?.value ?? false, autoDelete: body.autoDelete?.value ?? false,
+            arguments: body.arguments?.value ?? [:])
+        settings.node = body.node
+        try await endpoint.declareQueue(vhost: id.vhost, name: id.name, settings: settings)
+        return isKnown ? .done : .created
+    }
+
+    func deleteQueue(_ request: APIRequest) async throws -> APIReply {
+        let id = try request.object()
+        try await endpoint.deleteQueue(
+            vhost: id.vhost, name: id.name, ifEmpty: request.query["if-empty"] == "true",
+            ifUnused: request.query["if-unused"] == "true")
+        return .done
+    }
+
+    func bindingsToQueue(_ request: APIRequest) async throws -> APIReply {
+        try .json(try await endpoint.bindings(.toQueue(try request.object())).listed)
+    }
+
+    func purgeQueue(_ request: APIRequest) async throws -> APIReply {
+        let id = try request.object()
+        _ = try await endpoint.purgeQueue(vhost: id.vhost, name: id.name)
+        return .done
+    }
+
+    private struct ActionBody: Decodable {
+        var action: String
+    }
+
+    func actOnQueue(_ request: APIRequest) async throws -> APIReply {
+        let id = try request.object()
+        let mirrors = try (endpoint as? any MirrorSynchronising).orNotFound()
+        switch try request.json(ActionBody.self).action {
+        case "sync": try await mirrors.synchroniseMirrors(vhost: id.vhost, queue: id.name)
+        case "cancel_sync": try await mirrors.cancelSynchronisation(vhost: id.vhost, queue: id.name)
+        case let other: throw APIFailure.bad("unknown action '\(other)': use sync or cancel_sync")
+        }
+        return .done
+    }
+
+    /// Whether `look` finds its object.
+    func exists(_ look: () async throws -> some Any) async throws -> Bool {
+        do {
+            _ = try await look()
+            return true
+        } catch EndpointError.notFound {
+            return false
+        }
+    }
+
+    private struct GetBody: Decodable {
+        var count: LenientInt
+        var ackmode: AckMode
+        var encoding: String
+        var truncate: LenientInt?
+    }
+
+    private struct GotMessage: Encodable {
+        var payloadBytes: Int
+        var redelivered: Bool
+        var exchange: String
+        var routingKey: String
+        var messageCount: Int
+        var properties: JSONValue
+        var payload: String
+        var payloadEncoding: String
+
+        enum CodingKeys: String, CodingKey {
+            case redelivered, exchange, properties, payload
+            case payloadBytes = "payload_bytes"
+            case routingKey = "routing_key"
+            case messageCount = "message_count"
+            case payloadEncoding = "payload_encoding"
+        }
+
+        init(_ message: FetchedMessage, asText: Bool) {
+            payloadBytes = message.payloadBytes
+            redelivered = message.redelivered
+            exchange = message.exchange
+            routingKey = message.routingKey
+            messageCount = message.messagesLeft ?? 0
+            // RabbitMQ writes no properties as a list, and `rabbitmqadmin get` has a column for them only then.
+            properties = message.properties.isEmpty ? [] : .object(message.properties)
+            if asText, let text = String(validating: message.payload, as: UTF8.self) {
+                payload = text
+                payloadEncoding = "string"
+            } else {
+                payload = Data(message.payload).base64EncodedString()
+                payloadEncoding = "base64"
+            }
+        }
+    }
+
+    func getMessages(_ request: APIRequest) async throws -> APIReply {
+        let id = try request.object()
+        let body = try request.json(GetBody.self)
+        guard ["auto", "base64"].contains(body.encoding) else {
+            throw APIFailure.bad("Unsupported encoding. Please use auto or base64.")
+        }
+        guard body.count.value > 0 else { return try .json([JSONValue]()) }
+        let messages: [FetchedMessage]
+        do throws(EndpointError) {
+            messages = try await endpoint.getMessages(
+                vhost: id.vhost, queue: id.name, count: body.count.value, mode: body.ackmode,
+                truncate: body.truncate?.value)
+        } catch {
+            guard case .forbidden(let queue, _) = error else { throw error }
+            throw APIFailure.refused("ACCESS_REFUSED - access to \(queue) refused for user '\(request.user)'")
+        }
+        return try .json(messages.map { GotMessage($0, asText: body.encoding == "auto") })
+    }
+}

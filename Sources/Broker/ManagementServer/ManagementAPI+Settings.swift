@@ -1,0 +1,196 @@
+internal import WarrenManagementModel
+
+/// Limits, parameters, operator policies, the name of the cluster, and definitions.
+extension ManagementAPI {
+    /// Whether a setting is there. Throws `EndpointError.notFound` if its vhost is not.
+    func has(_ id: Setting.ID) async throws -> Bool {
+        try await endpoint.settings([id.kind], vhost: id.kind.isOfVhost ? id.vhost : nil, name: id.name)
+            .contains { id.detail == nil || $0.id.detail == id.detail }
+    }
+
+    /// Stores a setting; 201 if there was none of its kind and name.
+    func set(_ setting: Setting) async throws -> APIReply {
+        var id = setting.id
+        id.detail = nil
+        let isKnown = try await has(id)
+        try await endpoint.set([setting])
+        return isKnown ? .done : .created
+    }
+
+    /// Removes a setting; 404 if it is not there.
+    func clear(_ id: Setting.ID) async throws -> APIReply {
+        guard try await has(id) else { throw APIFailure.notFound }
+        try await endpoint.clear([id])
+        return .done
+    }
+
+    // MARK: Vhosts
+
+    private struct TracingBody: Decodable {
+        var tracing: Bool?
+    }
+
+    /// The description and the tags are replaced. Tracing and the default queue type stay unless the body names them.
+    func declareVhost(_ request: APIRequest) async throws -> APIReply {
+        var vhost = try request.json(VhostMetadata.self)
+        vhost.name = try request.parameter("vhost")
+        let tracing = try request.json(TracingBody.self).tracing
+        let known = try await endpoint.settings([.vhost], vhost: nil, name: nil).vhosts.first { $0.name === vhost.name }
+        vhost.defaultQueueType = vhost.defaultQueueType ?? known?.defaultQueueType
+        var settings = [Setting.vhost(vhost)]
+        // The user who makes a vhost may do everything in it, as in RabbitMQ.
+        if known == nil { settings.append(.permission(PermissionInfo(user: request.user, vhost: vhost.name))) }
+        if tracing == true { settings.append(.tracing(vhost: vhost.name)) }
+        try await endpoint.set(settings)
+        if tracing == false { try await endpoint.clear([Setting.ID(.tracing, vhost: vhost.name)]) }
+        return known == nil ? .created : .done
+    }
+
+    // MARK: Limits
+
+    func vhostLimits(_ request: APIRequest) async throws -> APIReply {
+        try reply(with: try await settings(.vhostLimit, of: request).vhostLimits, of: "vhost")
+    }
+
+    func userLimits(_ request: APIRequest) async throws -> APIReply {
+        try reply(with: try await settings(.userLimit, of: request).userLimits, of: "user")
+    }
+
+    private func reply(with limits: [LimitInfo], of owner: String) throws -> APIReply {
+        try .json(
+            limits.byOwner.map { [owner: .string($0.owner), "value": .object($0.limits.mapValues(JSONValue.integer))] }
+                as [[String: JSONValue]])
+    }
+
+    func setLimit(_ request: APIRequest) async throws -> APIReply {
+        let (name, value) = try (request.parameter("name"), request.fields(["value"])[0])
+        let vhost = request.parameters["vhost"]
+        guard let number = value.integerValue else {
+            let problem = LimitInfo.noNumber(name, value)
+            throw vhost == nil ? EndpointError.refused(name, reason: problem) : .invalid(name, problem)
+        }
+        let limit = LimitInfo(owner: try vhost ?? request.parameter("user"), name: name, value: number)
+        try await endpoint.set([vhost == nil ? .userLimit(limit) : .vhostLimit(limit)])
+        return .done
+    }
+
+    func clearLimit(_ request: APIRequest) async throws -> APIReply {
+        let kind: Setting.Kind = request.parameters["vhost"] == nil ? .userLimit : .vhostLimit
+        let name = try request.parameter("name")
+        try await endpoint.clear(try await settings(kind, of: request).map(\.id).filter { $0.detail === name })
+        return .done
+    }
+
+    // MARK: Global parameters
+
+    func globalParameters(_ request: APIRequest) async throws -> APIReply {
+        try .json(try await endpoint.settings([.globalParameter], vhost: nil, name: nil).globalParameters)
+    }
+
+    func globalParameter(_ request: APIRequest) async throws -> APIReply {
+        let found = try await endpoint.settings([.globalParameter], vhost: nil, name: try request.parameter("name"))
+        return try .json(try found.globalParameters.first.orNotFound())
+    }
+
+    func setGlobalParameter(_ request: APIRequest) async throws -> APIReply {
+        try await set(
+            .globalParameter(GlobalParameter(name: request.parameter("name"), value: request.fields(["value"])[0])))
+    }
+
+    func clearGlobalParameter(_ request: APIRequest) async throws -> APIReply {
+        try await clear(Setting.ID(.globalParameter, name: request.parameter("name")))
+    }
+
+    func clusterName(_ request: APIRequest) async throws -> APIReply {
+        try .json(["name": try await endpoint.overview().clusterName])
+    }
+
+    func setClusterName(_ request: APIRequest) async throws -> APIReply {
+        let name = try request.fields(["name"])[0]
+        try await endpoint.set([.globalParameter(GlobalParameter(name: GlobalParameter.clusterName, value: name))])
+        return .done
+    }
+
+    // MARK: Parameters
+
+    /// The parameters with the component, the vhost and the name that the path has.
+    private func findParameters(_ request: APIRequest) async throws -> [ParameterInfo] {
+        let (component, name) = (request.parameters["component"], request.parameters["name"])
+        return try await endpoint.settings(
+            [.vhostLimit, .operatorPolicy], vhost: request.parameters["vhost"], name: nil
+        )
+        .parameters.filter { (component == nil || $0.component == component) && (name == nil || $0.name === name) }
+    }
+
+    func parameters(_ request: APIRequest) async throws -> APIReply { try .json(try await findParameters(request)) }
+
+    func parameter(_ request: APIRequest) async throws -> APIReply {
+        try .json(try await findParameters(request).first.orNotFound())
+    }
+
+    func setParameter(_ request: APIRequest) async throws -> APIReply {
+        let id = try request.object()
+        let parameter = try ParameterInfo(
+            vhost: id.vhost, component: request.parameter("component"), name: id.name,
+            value: request.fields(["value"])[0])
+        guard try await has(vhost: id.vhost) else { throw APIFailure.noVhost }
+        let old = try await findParameters(request).first?.settings(in: id.vhost).map(\.id)
+        do throws(EndpointError) {
+            let settings = try parameter.settings(in: id.vhost)
+            try await endpoint.set(settings)
+            try await endpoint.clear((old ?? []).filter { !settings.map(\.id).contains($0) })
+        } catch {
+            if case .refused(_, let reason) = error { throw APIFailure.bad(reason.escapingMarkup) }
+            throw error
+        }
+        return old == nil ? .created : .done
+    }
+
+    func clearParameter(_ request: APIRequest) async throws -> APIReply {
+        let parameter = try await findParameters(request).first.orNotFound()
+        try await endpoint.clear(try parameter.settings(in: request.parameter("vhost")).map(\.id))
+        return .done
+    }
+
+    // MARK: Operator policies
+
+    func operatorPolicies(_ request: APIRequest) async throws -> APIReply {
+        try .json(try await endpoint.operatorPolicies(vhost: request.parameters["vhost"]))
+    }
+
+    func operatorPolicy(_ request: APIRequest) async throws -> APIReply {
+        let id = try request.object()
+        let found = try await endpoint.settings([.operatorPolicy], vhost: id.vhost, name: id.name)
+        return try .json(try found.operatorPolicies.first.orNotFound())
+    }
+
+    func setOperatorPolicy(_ request: APIRequest) async throws -> APIReply {
+        try await set(.operatorPolicy(try policy(of: request.json([String: JSONValue].self), request.object())))
+    }
+
+    func clearOperatorPolicy(_ request: APIRequest) async throws -> APIReply {
+        let id = try request.object()
+        return try await clear(Setting.ID(.operatorPolicy, vhost: id.vhost, name: id.name))
+    }
+
+    // MARK: Definitions
+
+    /// Most values in definitions: about 150,000 queues with a binding each.
+    private static let maxDefinitionValues = 2_000_000
+
+    func definitions(_ request: APIRequest) async throws -> APIReply {
+        let vhost = request.parameters["vhost"]
+        if let vhost, try await !has(vhost: vhost) { throw APIFailure.bad("vhost_not_found") }
+        var definitions = try await endpoint.definitions(vhost: vhost)
+        definitions.rabbitVersion = try await endpoint.overview().rabbitmqVersion
+        return try .json(definitions)
+    }
+
+    func addDefinitions(_ request: APIRequest) async throws -> APIReply {
+        let vhost = request.parameters["vhost"]
+        if let vhost, try await !has(vhost: vhost) { throw APIFailure.noVhost }
+        let definitions = try request.json(BrokerDefinitions.self, maxValues: Self.maxDefinitionValues)
+        try await endpoint.add(definitions, vhost: vhost)
+        return .done
+    }
+}

@@ -1,0 +1,173 @@
+internal import WarrenManagementModel
+
+/// `/api/users`, `/api/permissions` and `/api/topic-permissions`.
+extension ManagementAPI {
+    /// Stands for the hash of a password in answers. A script that reads a user and writes it back keeps the password.
+    private static let hidden = "(hidden)"
+
+    func whoAmI(_ request: APIRequest) async throws -> APIReply {
+        let user = try account.orNotFound().user
+        return try .json(["name": .string(user.name), "tags": .array(user.tags.map(JSONValue.string))] as JSONValue)
+    }
+
+    /// Says that logins need a password, and no OAuth server.
+    func auth(_ request: APIRequest) async throws -> APIReply {
+        try .json(
+            ["enable_uaa": false, "uaa_client_id": "", "uaa_location": "", "oauth_enabled": false] as JSONValue)
+    }
+
+    // MARK: Users
+
+    /// The users without their hashes: only definitions hold those.
+    private func shownUsers(named name: String? = nil) async throws -> [UserInfo] {
+        try await endpoint.settings([.user, .userLimit], vhost: nil, name: name).users.map { user in
+            var user = user
+            if !user.passwordHash.isEmpty { user.passwordHash = Self.hidden }
+            return user
+        }
+    }
+
+    func users(_ request: APIRequest) async throws -> APIReply {
+        try .list(try await shownUsers(), request.query, name: \.name)
+    }
+
+    func user(_ request: APIRequest) async throws -> APIReply {
+        try .json(try await shownUsers(named: try request.parameter("user")).first.orNotFound())
+    }
+
+    func usersWithoutPermissions(_ request: APIRequest) async throws -> APIReply {
+        let permitted = Set(try await endpoint.settings([.permission], vhost: nil, name: nil).map(\.id.name.exact))
+        return try .json(try await shownUsers().filter { !permitted.contains($0.name.exact) })
+    }
+
+    private struct UserBody: Decodable {
+        var password: String?
+        var passwordHash: String?
+        var hashingAlgorithm: String?
+        var tags: TagList?
+
+        enum CodingKeys: String, CodingKey {
+            case password, tags
+            case passwordHash = "password_hash"
+            case hashingAlgorithm = "hashing_algorithm"
+        }
+    }
+
+    /// Without a password and a hash the user has no password afterwards, as in RabbitMQ.
+    func setUser(_ request: APIRequest) async throws -> APIReply {
+        let name = try request.parameter("user")
+        let body = try request.json(UserBody.self)
+        guard let tags = body.tags?.tags else { throw APIFailure.bad("tags_not_present") }
+        let known = try await endpoint.settings([.user], vhost: nil, name: name).users.first
+        var user = UserInfo(
+            name: name, password: body.password, passwordHash: body.passwordHash ?? "",
+            hashingAlgorithm: body.hashingAlgorithm, tags: tags)
+        if user.passwordHash == Self.hidden, user.password != nil {
+            user.passwordHash = ""
+        } else if user.passwordHash == Self.hidden {
+            guard let known else { throw APIFailure.bad("this password_hash is hidden: take it from /api/definitions") }
+            (user.passwordHash, user.hashingAlgorithm) = (known.passwordHash, known.hashingAlgorithm)
+        }
+        try await endpoint.set([.user(user)])
+        return known == nil ? .created : .done
+    }
+
+    func deleteUser(_ request: APIRequest) async throws -> APIReply {
+        try await clear(Setting.ID(.user, name: try request.parameter("user")))
+    }
+
+    private struct UsersBody: Decodable {
+        var users: [String]
+    }
+
+    func deleteUsers(_ request: APIRequest) async throws -> APIReply {
+        try await endpoint.clear(try request.json(UsersBody.self).users.map { Setting.ID(.user, name: $0) })
+        return .done
+    }
+
+    // MARK: Permissions
+
+    /// The settings of a kind for the user and the vhost that the path names, if it names them. Throws 404 if either does
+    /// not exist.
+    func settings(_ kind: Setting.Kind, of request: APIRequest) async throws -> [Setting] {
+        let user = request.parameters["user"]
+        if let user, try await !has(Setting.ID(.user, name: user)) { throw APIFailure.notFound }
+        return try await endpoint.settings([kind], vhost: request.parameters["vhost"], name: user)
+    }
+
+    func permissions(_ request: APIRequest) async throws -> APIReply {
+        try .json(try await settings(.permission, of: request).permissions)
+    }
+
+    func permission(_ request: APIRequest) async throws -> APIReply {
+        try .json(try await settings(.permission, of: request).permissions.first.orNotFound())
+    }
+
+    func setPermission(_ request: APIRequest) async throws -> APIReply {
+        let (id, texts) = try (id(.permission, request), request.texts("configure", "write", "read"))
+        return try await grant(
+            .permission(
+                PermissionInfo(user: id.name, vhost: id.vhost, configure: texts[0], write: texts[1], read: texts[2])))
+    }
+
+    func clearPermission(_ request: APIRequest) async throws -> APIReply { try await clear(id(.permission, request)) }
+
+    func topicPermissions(_ request: APIRequest) async throws -> APIReply {
+        try .json(try await settings(.topicPermission, of: request).topicPermissions)
+    }
+
+    /// Those of one user in one vhost, perhaps for one exchange; 404 if there is none.
+    func topicPermission(_ request: APIRequest) async throws -> APIReply {
+        let exchange = request.parameters["exchange"]
+        let found = try await settings(.topicPermission, of: request).topicPermissions
+            .filter { exchange == nil || $0.exchange === exchange }
+        guard !found.isEmpty else { throw APIFailure.notFound }
+        return try .json(found)
+    }
+
+    func setTopicPermission(_ request: APIRequest) async throws -> APIReply {
+        let (id, texts) = try (id(.topicPermission, request), request.texts("exchange", "write", "read"))
+        return try await grant(
+            .topicPermission(
+                TopicPermissionInfo(user: id.name, vhost: id.vhost, exchange: texts[0], write: texts[1], read: texts[2])
+            ))
+    }
+
+    func clearTopicPermission(_ request: APIRequest) async throws -> APIReply {
+        try await clear(id(.topicPermission, request))
+    }
+
+    private func id(_ kind: Setting.Kind, _ request: APIRequest) throws -> Setting.ID {
+        try Setting.ID(
+            kind, vhost: request.parameter("vhost"), name: request.parameter("user"),
+            detail: request.parameters["exchange"])
+    }
+
+    private func grant(_ setting: Setting) async throws -> APIReply {
+        do {
+            return try await set(setting)
+        } catch EndpointError.notFound {
+            throw APIFailure.bad("vhost_or_user_not_found")
+        }
+    }
+}
+
+extension APIRequest {
+    /// Fields of the body that must be there, in the order of their names here. Throws with all that are missing.
+    func fields(_ names: [String]) throws(APIFailure) -> [JSONValue] {
+        let body = try json([String: JSONValue].self)
+        let missing = names.filter { body[$0] == nil }
+        guard missing.isEmpty else {
+            throw .bad("[" + missing.map { "{key_missing,\($0)}" }.joined(separator: ",") + "]")
+        }
+        return names.compactMap { body[$0] }
+    }
+
+    /// The same for fields that must be texts.
+    func texts(_ names: String...) throws(APIFailure) -> [String] {
+        try zip(names, fields(names)).map { name, value throws(APIFailure) in
+            guard let text = value.stringValue else { throw .bad("'\(name)' has the wrong type") }
+            return text
+        }
+    }
+}

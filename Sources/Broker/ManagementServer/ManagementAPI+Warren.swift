@@ -1,0 +1,58 @@
+internal import WarrenManagementModel
+
+/// What only a Warren has: the faults and the timeline of a cluster.
+extension ManagementAPI {
+    func timeline(_ request: APIRequest) async throws -> APIReply {
+        guard let seconds = Int(request.query["seconds"] ?? "10"), seconds > 0 else {
+            throw APIFailure.bad("seconds: a number from 1 to \(ClusterTimeline.secondsMax)")
+        }
+        return try .json(try await recorder().timeline(seconds: seconds))
+    }
+
+    func watch(_ request: APIRequest) async throws -> APIReply {
+        try await recorder().watch(try request.json([QueueID].self))
+        return .done
+    }
+
+    func faults(_ request: APIRequest) async throws -> APIReply {
+        try .json(try await injector(for: request).faults())
+    }
+
+    func injectFault(_ request: APIRequest) async throws -> APIReply {
+        let faults = try await injector(for: request)
+        let fault = try request.json(Fault.self)
+        lastInjector.note(account)
+        do throws(EndpointError) {
+            try await faults.inject(fault)
+        } catch .notFound(let what) {
+            throw APIFailure(status: 404, error: "Object Not Found", reason: "there is no \(what)")
+        } catch .refused(let what, let reason) {
+            throw APIFailure.bad("\(what): \(reason)")
+        }
+        return .done
+    }
+
+    private func injector(for request: APIRequest) async throws -> any FaultInjecting {
+        guard request.client.isOnThisMachine else {
+            throw APIFailure(
+                status: 403, error: "forbidden", reason: "faults are injected from the broker's own machine only")
+        }
+        guard let faults = endpoint as? any FaultInjecting, try await endpoint.capabilities().injectsFaults else {
+            throw APIFailure(
+                status: 404, error: "Object Not Found",
+                reason:
+                    "nodes are hurt only in a cluster that was started with --faults: warren serve --nodes 3 --faults")
+        }
+        return faults
+    }
+
+    private func recorder() async throws -> any TimelineRecording {
+        guard let recorder = endpoint as? any TimelineRecording, try await endpoint.capabilities().recordsTimeline
+        else {
+            throw APIFailure(
+                status: 404, error: "Object Not Found",
+                reason: "a cluster has a timeline, one node alone has none: warren serve --nodes 3")
+        }
+        return recorder
+    }
+}

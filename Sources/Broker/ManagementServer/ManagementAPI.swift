@@ -1,0 +1,208 @@
+internal import HTTPTypes
+internal import Hummingbird
+internal import HummingbirdCore
+internal import WarrenManagementModel
+internal import WarrenServerTLS
+
+/// RabbitMQ's management API over any endpoint: routes, shapes and status codes as RabbitMQ 3.10 has them
+/// (https://www.rabbitmq.com/docs/management, "HTTP API").
+struct ManagementAPI: Sendable {
+    /// While a request is answered, it acts for the request's user.
+    private(set) var endpoint: any ServedEndpoint
+    /// That user.
+    private(set) var account: Account?
+    private let wholeEndpoint: any ServedEndpoint
+    let tls: ServerTLS?
+    let lastInjector: LastInjector
+    private let middleware: any MiddlewareProtocol<Request, Response, APIContext>
+    private let httpListeners: HTTPListeners
+
+    private static let router = APIRouter(routes)
+
+    init(endpoint: any ServedEndpoint, _ settings: ManagementSettings = ManagementSettings()) {
+        self.endpoint = endpoint
+        wholeEndpoint = endpoint
+        tls = settings.tls
+        lastInjector = settings.lastInjector
+        middleware = Self.guards(settings, BasicAuthentication(settings))
+        httpListeners = settings.listeners
+    }
+
+    @MiddlewareFixedTypeBuilder<Request, Response, APIContext>
+    private static func guards(
+        _ settings: ManagementSettings, _ authentication: BasicAuthentication
+    ) -> some MiddlewareProtocol<Request, Response, APIContext> {
+        BrowserGuard(hosts: settings.hostNames, checksOrigin: !settings.servesOnlyMetrics)
+        if !settings.servesOnlyMetrics {
+            // The password is checked first: the body of a stranger is never kept in memory.
+            authentication
+            BodyReader(bodies: settings.bodies, time: settings.silence * 5, authentication: authentication)
+        }
+    }
+
+    /// The API without the limits of the request's user. A health check must also judge queues that the user cannot see.
+    var unrestricted: ManagementAPI {
+        var api = self
+        (api.endpoint, api.account) = (wholeEndpoint, nil)
+        return api
+    }
+
+    /// Answers or refuses a request. Calls `inviteBody` before it reads the body.
+    func respond(
+        to request: Request, from client: Client, inviteBody: @escaping @Sendable () -> Void = {}
+    ) async -> Response {
+        do {
+            guard APIRouter.methods.contains(request.method) else { throw APIFailure.notAllowed }
+            let reason = HTTPField.Name("X-Reason").flatMap { request.headers[$0] }
+            let parsed = try APIRequest(target: request.uri.string, reason: reason, client: client).orNotFound()
+            let context = APIContext(source: .init(api: self, request: parsed, inviteBody: inviteBody))
+            return try await middleware.handle(request, context: context) { request, context in
+                // A metrics port asks for no login.
+                guard context.account != nil || parsed.path.first == "metrics" else { throw APIFailure.notFound }
+                return try await Self.router.respond(to: request, context: context)
+            }
+        } catch let failure as APIFailure {
+            return failure.reply.response
+        } catch let error as EndpointError {
+            return APIFailure(error).reply.response
+        } catch {
+            return APIFailure(status: 500, error: "internal_error", reason: "\(type(of: error))").reply.response
+        }
+    }
+
+    /// Without an account nothing is checked.
+    func answer(_ request: APIRequest, by route: Route, for account: Account?) async throws -> APIReply {
+        var (api, request) = (self, request)
+        if let account {
+            request.user = account.user.name
+            (api.endpoint, api.account) = (endpoint.acting(as: account), account)
+            try await api.authorize(account, for: route.need, vhost: request.parameters["vhost"])
+        }
+        let reply = try await route.answer(api)(request)
+        return route.method == .get ? try reply.shaped(by: request.query) : reply
+    }
+
+    // MARK: The broker and its nodes
+
+    func overview(_ request: APIRequest) async throws -> APIReply { try .json(try await overviewWithListeners()) }
+
+    /// The endpoint's overview, with the HTTP ports among its listeners.
+    func overviewWithListeners() async throws -> Overview {
+        var overview = try await endpoint.overview()
+        if account?.has(.monitoring) ?? true { overview.listeners += httpListeners.all }
+        return overview
+    }
+
+    // MARK: Vhosts
+
+    func vhosts(_ request: APIRequest) async throws -> APIReply {
+        try .list(try await endpoint.vhosts(), request.query, name: \.name)
+    }
+
+    func vhost(_ request: APIRequest) async throws -> APIReply {
+        try .json(try await find(vhost: try request.parameter("vhost")))
+    }
+
+    func deleteVhost(_ request: APIRequest) async throws -> APIReply {
+        try await endpoint.deleteVhost(name: try request.parameter("vhost"))
+        return .done
+    }
+
+    /// The vhost. Throws 404 if there is none of this name.
+    @discardableResult
+    func find(vhost name: String) async throws -> VhostInfo {
+        try await endpoint.vhosts().first { $0.name === name }.orNotFound()
+    }
+
+    // MARK: Connections, channels, consumers
+
+    func connections(_ request: APIRequest) async throws -> APIReply {
+        try await list(request, endpoint.connections) { ObjectID(vhost: $0.vhost ?? "", name: $0.name) }
+    }
+
+    func connection(_ request: APIRequest) async throws -> APIReply {
+        try .json(try await connection(named: try request.parameter("name")))
+    }
+
+    func closeConnection(_ request: APIRequest) async throws -> APIReply {
+        try await endpoint.closeConnection(
+            name: try request.parameter("name"), reason: request.reason ?? "Closed via management plugin")
+        return .done
+    }
+
+    func connectionsOfUser(_ request: APIRequest) async throws -> APIReply {
+        try .list(try await connections(ofUser: try request.parameter("user")), request.query, name: \.name)
+    }
+
+    func closeConnectionsOfUser(_ request: APIRequest) async throws -> APIReply {
+        for connection in try await connections(ofUser: try request.parameter("user")) {
+            // The client may have closed it since it was listed.
+            _ = try await exists {
+                try await endpoint.closeConnection(
+                    name: connection.name, reason: request.reason ?? "Closed via management plugin")
+            }
+        }
+        return .done
+    }
+
+    private func connections(ofUser user: String) async throws -> [ConnectionInfo] {
+        try await all(endpoint.connections, vhost: nil).filter { $0.user === user }
+    }
+
+    func channelsOfConnection(_ request: APIRequest) async throws -> APIReply {
+        let name = try await connection(named: try request.parameter("name")).name
+        let channels = try await all(endpoint.channels, vhost: nil)
+        return try .json(channels.filter { $0.connectionDetails?.connectionName == name })
+    }
+
+    func channels(_ request: APIRequest) async throws -> APIReply {
+        try await list(request, endpoint.channels) { ObjectID(vhost: $0.vhost ?? "", name: $0.name) }
+    }
+
+    func channel(_ request: APIRequest) async throws -> APIReply {
+        try .json(try await endpoint.channel(name: try request.parameter("name")))
+    }
+
+    func consumers(_ request: APIRequest) async throws -> APIReply {
+        try .json(try await endpoint.consumers(vhost: try await vhostAsked(request)))
+    }
+
+    private func connection(named name: String) async throws -> ConnectionInfo {
+        try await all(endpoint.connections, vhost: nil).first { $0.name == name }.orNotFound()
+    }
+
+    // MARK: Lists
+
+    /// A list: bare, or the page that the query asks for.
+    func list<Item: Encodable & Sendable>(
+        _ request: APIRequest, _ ask: @Sendable (ListRequest) async throws(EndpointError) -> Page<Item>,
+        id: (Item) -> ObjectID
+    ) async throws -> APIReply {
+        let items = try await all(ask, vhost: try await vhostAsked(request))
+        return try .list(items.sorted(byID: id), request.query) { id($0).name }
+    }
+
+    /// The whole list at once: each page would take as long.
+    func all<Item: Sendable>(
+        _ ask: @Sendable (ListRequest) async throws(EndpointError) -> Page<Item>, vhost: String?
+    ) async throws -> [Item] {
+        var whole = ListRequest(vhost: vhost)
+        whole.pageSize = .max
+        return try await ask(whole).items
+    }
+
+    /// The vhost that a list is asked for; nil for all. Throws 404 if there is none of this name.
+    func vhostAsked(_ request: APIRequest) async throws -> String? {
+        guard let vhost = request.parameters["vhost"] else { return nil }
+        try await find(vhost: vhost)
+        return vhost
+    }
+}
+
+extension Optional {
+    /// The value. Throws 404 if there is none.
+    func orNotFound() throws(APIFailure) -> Wrapped {
+        guard let self else { throw .notFound }
+        return self
+    }
+}

@@ -1,0 +1,95 @@
+internal import Foundation
+internal import HTTPTypes
+internal import HummingbirdCore
+internal import Logging
+internal import NIOCore
+internal import NIOHTTP1
+internal import NIOHTTPTypes
+internal import NIOHTTPTypesHTTP1
+internal import Synchronization
+internal import WarrenAuth
+internal import WarrenServerTLS
+
+/// Prepares the connections of a management port for Hummingbird's request loop.
+///
+/// Hummingbird's own `HTTP1Channel` has no limit on the bytes that wait to be parsed, and no place for a handler that
+/// sees a request's HTTP version, as ``ConnectionGuard`` must.
+struct ManagementChannel: HTTPChannelHandler {
+    typealias Value = NIOAsyncChannel<HTTPRequestPart, HTTPResponsePart>
+
+    /// Most bytes of a request's headers.
+    private static let headerBytes = 16_384
+    /// Most headers of a request.
+    private static let headerCount = 1_000
+    /// The size of a connection's read buffer. Fixed and small, because strangers can open many connections.
+    private static let readBytes = 16_384
+
+    let api: ManagementAPI
+    let settings: ManagementSettings
+    let tls: ServerTLS?
+
+    /// Fails and closes the connection if the process is short of file descriptors.
+    func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<Value> {
+        let prepared = channel.eventLoop.makeCompletedFuture { try prepare(channel) }
+        prepared.whenFailure { _ in channel.close(promise: nil) }
+        return prepared
+    }
+
+    private func prepare(_ channel: any Channel) throws -> Value {
+        let pipeline = channel.pipeline.syncOperations
+        let isRoomy = try pipeline.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self, OpenFiles.hasRoom)
+        guard isRoomy ?? true else { throw ChannelError.ioOnClosedChannel }
+        try channel.syncOptions?.setOption(
+            .recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: Self.readBytes))
+        try tls?.encrypt(channel)
+        var limits = NIOHTTPDecoderLimitConfiguration()
+        limits.maxHeaderFieldSize = Self.headerBytes
+        limits.maxHeaderListSize = Self.headerBytes
+        limits.maxHeaderFieldCount = Self.headerCount
+        let decoder = ByteToMessageHandler(
+            HTTPRequestDecoder(limitConfiguration: limits), maximumBufferSize: 4 * Self.headerBytes)
+        try pipeline.addHandlers(
+            HTTPResponseEncoder(), decoder, IdleStateHandler(allTimeout: TimeAmount(settings.silence)),
+            ConnectionGuard(closed: settings.connectionClosed), HTTP1ToHTTPServerCodec(secure: tls != nil))
+        return try Value(
+            wrappingChannelSynchronously: channel, configuration: .init(isOutboundHalfClosureEnabled: true))
+    }
+
+    func handle(value: Value, logger: Logger) async { await handleHTTP(asyncChannel: value, logger: logger) }
+
+    var responder: Responder {
+        { (request, writer: consuming ResponseWriter, channel) in try await answer(request, writer, on: channel) }
+    }
+
+    private func answer(_ request: Request, _ writer: consuming ResponseWriter, on channel: any Channel) async throws {
+        // RFC 9110 §10.1.1. curl waits like this before a large body.
+        let awaitsContinue = Atomic(request.headers[values: .expect].contains { $0.lowercased() == "100-continue" })
+        var response = await api.respond(to: request, from: Client(channel)) {
+            guard awaitsContinue.exchange(false, ordering: .relaxed) else { return }
+            channel.writeAndFlush(HTTPResponsePart.head(HTTPResponse(status: .continue)), promise: nil)
+        }
+        // A client that got no "100 Continue" may send the body or not: its next request could not be found.
+        let isOutOfStep = awaitsContinue.load(ordering: .relaxed)
+        if isOutOfStep || request.headers[.connection] == "close" { response.headers[.connection] = "close" }
+        response.headers[.date] = Self.date(time(nil))
+        response.headers[.server] = "Warren"
+        try await writer.write(response: response.head, body: request.method == .head ? ResponseBody() : response.body)
+        guard isOutOfStep else { return }
+        channel.close(mode: .output, promise: nil)
+        try await channel.closeFuture.get()
+        // Ends the request loop.
+        throw ChannelError.outputClosed
+    }
+
+    /// Not the locale of the console's user. Never changed, so all threads may read it.
+    private nonisolated(unsafe) static let english = newlocale(0, "C", nil)
+
+    /// "Sun, 06 Nov 1994 08:49:37 GMT" (RFC 9110 §5.6.7).
+    static func date(_ seconds: time_t) -> String {
+        var (seconds, utc) = (seconds, tm())
+        gmtime_r(&seconds, &utc)
+        var text = [UInt8](repeating: 0, count: 32)
+        let count = strftime_l(&text, text.count, "%a, %d %b %Y %T GMT", &utc, english)
+        return String(decoding: text[..<count], as: UTF8.self)
+    }
+}

@@ -1,0 +1,123 @@
+internal import Hummingbird
+internal import HummingbirdCore
+internal import Logging
+internal import NIOCore
+package import WarrenManagementModel
+internal import WarrenPOSIX
+
+/// What an endpoint must be able to do for the management API.
+package typealias ServedEndpoint = Inspecting & Administering & Configuring & Authorizing
+
+/// An HTTP port that offers RabbitMQ's management API for an endpoint.
+///
+/// ```swift
+/// let listener = try await ManagementListener.start(broker.endpoint, port: 15672)
+/// print(listener.address)   // 127.0.0.1:15672
+/// await listener.stop()
+/// ```
+package final class ManagementListener: Sendable {
+    /// Where it listens.
+    package let host: String
+    /// The port that it got.
+    package let port: Int
+    /// Whether it speaks HTTPS.
+    package let isEncrypted: Bool
+    /// Without Hummingbird's `Application`, whose cache of the date wakes an idle process every second.
+    private let server: Server<ManagementChannel>
+    private let running: Task<Void, any Error>
+    /// Takes the port off the overview's listeners.
+    private let unlist: @Sendable () -> Void
+
+    /// "HOST:PORT".
+    package var address: String { "\(host):\(port)" }
+
+    private init(
+        host: String, port: Int, server: Server<ManagementChannel>, running: Task<Void, any Error>, node: String,
+        isEncrypted: Bool, _ settings: ManagementSettings
+    ) {
+        self.host = host
+        self.port = port
+        self.server = server
+        self.running = running
+        self.isEncrypted = isEncrypted
+        let name = (isEncrypted ? "https" : "http") + (settings.servesOnlyMetrics ? "/prometheus" : "")
+        let listed = Listener(node: node, protocol: name, ipAddress: host, port: port)
+        settings.listeners.opened(listed)
+        unlist = { settings.listeners.closed(listed) }
+    }
+
+    /// Opens the port; 0 means any free one. An encrypted port speaks HTTPS, and needs ``ManagementSettings/tls``.
+    ///
+    /// - Throws: ``ManagementListenError`` if the port cannot be opened.
+    package static func start(
+        _ endpoint: any ServedEndpoint, host: String = "127.0.0.1", port: Int = 0,
+        isEncrypted: Bool = false,
+        settings: ManagementSettings = ManagementSettings()
+    ) async throws -> ManagementListener {
+        if isEncrypted, settings.tls == nil {
+            throw ManagementListenError(host: host, port: port, reason: "HTTPS needs a certificate", isTaken: false)
+        }
+        let (bound, binding) = AsyncStream<Int>.makeStream()
+        let server = Server(
+            childChannelSetup: ManagementChannel(
+                api: ManagementAPI(endpoint: endpoint, settings), settings: settings,
+                tls: isEncrypted ? settings.tls : nil),
+            configuration: ServerConfiguration(address: .hostname(host, port: port)),
+            onServerRunning: { binding.yield($0.localAddress?.port ?? port) },
+            eventLoopGroup: EventLoopGroupProvider.singleton.eventLoopGroup, logger: .silent)
+        let running = Task {
+            defer { binding.finish() }
+            try await server.run()
+        }
+        // In a task of its own: a cancelled caller would stop waiting, and leave the port open.
+        if let port = await Task(operation: { await bound.first { _ in true } }).value {
+            return ManagementListener(
+                host: host, port: port, server: server, running: running, node: endpoint.address,
+                isEncrypted: isEncrypted, settings)
+        }
+        do {
+            try await running.value
+            throw ManagementListenError(host: host, port: port, reason: "it closed at once", isTaken: false)
+        } catch let error as IOError {
+            throw ManagementListenError(
+                host: host, port: port, reason: error.errnoCode == EADDRINUSE ? "it is in use" : "\(error)",
+                isTaken: error.errnoCode == EADDRINUSE)
+        }
+    }
+
+    /// Answers the current requests, accepts no more, and closes the port.
+    package func stop() async {
+        unlist()
+        // Fails only if the port is closed already.
+        try? await server.shutdownGracefully()
+        _ = await running.result
+    }
+}
+
+extension Logger {
+    /// For Hummingbird, whose lines must not reach the console's terminal. ``ManagementSettings`` reports to the log.
+    static let silent = Logger(label: "warren.management") { _ in SwiftLogNoOpLogHandler() }
+}
+
+/// The port could not be opened.
+package struct ManagementListenError: Error, Hashable, CustomStringConvertible {
+    /// The address asked for.
+    package let host: String
+    /// The port asked for.
+    package let port: Int
+    /// Why not.
+    package let reason: String
+    /// Whether something else listens there.
+    package let isTaken: Bool
+
+    /// A port that could not be opened.
+    package init(host: String, port: Int, reason: String, isTaken: Bool) {
+        self.host = host
+        self.port = port
+        self.reason = reason
+        self.isTaken = isTaken
+    }
+
+    /// One sentence for a person.
+    package var description: String { "the management port \(host):\(port) cannot be opened: \(reason)" }
+}

@@ -1,0 +1,29 @@
+package import WarrenServerTLS
+
+/// Under which names a management port is reached, and what it reports and limits.
+package struct ManagementSettings: Sendable {
+    /// Names of this machine that clients use besides "localhost" and its own.
+    package var hostNames: [String]
+    /// Called for each refused login, with the user name and the client's address.
+    package var loginRefused: @Sendable (_ user: String, _ address: String) -> Void = { _, _ in }
+    /// Limits the memory that the bodies of requests take.
+    package var bodies: RequestBodies
+    /// Whether the port answers only `/metrics`, and asks for no login, as RabbitMQ's port 15692 does.
+    package var servesOnlyMetrics = false
+    /// The ports that are open with these settings, or with copies of them.
+    let listeners = HTTPListeners()
+    /// A connection without traffic is closed after this time: see ``ConnectionGuard``.
+    var silence = Duration.seconds(60)
+    /// The certificate of the encrypted ports. Plain ports need it too: they answer the health check for certificates.
+    package var tls: ServerTLS?
+    /// Called when a connection is closed because its client does not speak HTTP, with its address and the reason.
+    package var connectionClosed: @Sendable (_ address: String, _ reason: String) -> Void = { _, _ in }
+    /// Shared by all ports with these settings.
+    let lastInjector = LastInjector()
+
+    /// This machine's own names unless told otherwise.
+    package init(hostNames: [String] = [], bodies: RequestBodies = RequestBodies()) {
+        self.hostNames = hostNames
+        self.bodies = bodies
+    }
+}

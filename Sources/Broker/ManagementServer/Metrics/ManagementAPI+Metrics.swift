@@ -1,0 +1,125 @@
+internal import HTTPTypes
+internal import WarrenManagementModel
+
+/// `/metrics`: the figures of the answering node for Prometheus (https://www.rabbitmq.com/docs/prometheus).
+extension ManagementAPI {
+    /// One line for each metric, with the sum over all queues or clients.
+    func summedMetrics(_ request: APIRequest) async throws -> APIReply {
+        try await text(of: Scrape(isSummed: true)).reply
+    }
+
+    /// One line for each queue, channel and connection.
+    func metricsPerObject(_ request: APIRequest) async throws -> APIReply { try await text(of: Scrape()).reply }
+
+    /// The same for the families and the virtual hosts that the query names; each may be named several times.
+    func detailedMetrics(_ request: APIRequest) async throws -> APIReply {
+        let (families, vhosts) = (request.values(of: "family"), request.values(of: "vhost"))
+        var text = try await self.text(
+            of: Scrape(families: families, vhosts: vhosts.isEmpty ? nil : Set(vhosts.map(\.exact))))
+        try await unrestricted.addClusterMetrics(families, to: &text)
+        return text.reply
+    }
+
+    private func text(of scrape: Scrape) async throws -> MetricsText {
+        var figures = try await ownNode().figures(ofQueues: scrape.readsQueues, ofClients: scrape.readsClients)
+        figures.node = withProcess([figures.node])[0]
+        return scrape.text(of: figures)
+    }
+
+    /// Adds the families that are the same on all nodes. RabbitMQ does not filter them by virtual host.
+    private func addClusterMetrics(_ families: [String], to text: inout MetricsText) async throws {
+        let prefix = "rabbitmq_cluster_"
+        if families.contains("vhost_status") {
+            let isServing = try await ownNode().condition().isServing
+            let status = Metric<VhostInfo>("vhost_status", "1 if the node serves the vhost") { _ in isServing ? 1 : 0 }
+            text.add([status], of: try await endpoint.vhosts(), prefix: prefix) { ["vhost": $0.name] }
+        }
+        var metrics: [Metric<ExchangeInfo>] = []
+        if families.contains("exchange_bindings") {
+            let counts = Dictionary(
+                try await endpoint.bindings(.all(vhost: nil)).map { (ObjectID(vhost: $0.vhost, name: $0.source), 1) },
+                uniquingKeysWith: +)
+            metrics.append(Metric("exchange_bindings", "Bindings from the exchange") { counts[$0.id] ?? 0 })
+        }
+        if families.contains("exchange_names") { metrics.append(Metric("exchange_name", "Always 1") { _ in 1 }) }
+        guard !metrics.isEmpty else { return }
+        let exchanges = try await all(endpoint.exchanges, vhost: nil).filter { !$0.name.isEmpty && $0.internal != true }
+        text.add(metrics, of: exchanges, prefix: prefix) {
+            ["vhost": $0.vhost, "exchange": $0.name, "type": $0.type ?? ""]
+        }
+    }
+}
+
+/// Which metrics of a node are asked for.
+private struct Scrape {
+    var isSummed = false
+    /// Nil for all families, and for the metrics that are in none.
+    var families: [String]?
+    /// The virtual hosts of the queues; nil for all.
+    var vhosts: Set<ExactName>?
+
+    private typealias All = MetricFamilies
+
+    var readsQueues: Bool { wants(All.ofQueues) || wants(All.ofPublishing) || wants(All.ofReplicas) }
+    var readsClients: Bool { wants(All.ofConnections) || wants(All.ofChannels) || wants(All.ofMessages) }
+
+    private func wants(_ all: [All.Family<some Any>]) -> Bool { !chosen(all).isEmpty }
+
+    /// The metrics of the families that are asked for; one that is in two families only once.
+    private func chosen<Subject>(_ all: [All.Family<Subject>]) -> [Metric<Subject>] {
+        var names: Set<String> = []
+        return all.filter { families?.contains($0.name) ?? true }.flatMap(\.metrics).filter {
+            names.insert($0.name).inserted
+        }
+    }
+
+    func text(of figures: NodeFigures) -> MetricsText {
+        var text = MetricsText()
+        let prefix = families == nil ? "rabbitmq_" : "rabbitmq_detailed_"
+        func add<Subject>(
+            _ all: [All.Family<Subject>], _ subjects: [Subject], _ labels: (Subject) -> MetricsText.Labels
+        ) {
+            if isSummed {
+                text.addSums(chosen(all), of: subjects, prefix: prefix)
+            } else {
+                text.add(chosen(all), of: subjects, prefix: prefix, labels: labels)
+            }
+        }
+        text.add(chosen(All.ofNode), of: [figures], prefix: prefix) { _ in [:] }
+        let queues = figures.queues.filter { vhosts?.contains($0.id.vhost.exact) ?? true }
+        add(All.ofQueues, queues) { ["vhost": $0.id.vhost, "queue": $0.id.name] }
+        add(All.ofPublishing, queues) { ["queue_vhost": $0.id.vhost, "queue": $0.id.name] }
+        add(All.ofReplicas, figures.replicas.filter { vhosts?.contains($0.queue.vhost.exact) ?? true }) {
+            ["vhost": $0.queue.vhost, "queue": $0.queue.name]
+        }
+        // RabbitMQ's label for a connection is "channel" too.
+        add(All.ofConnections, figures.connections) { ["channel": $0.name] }
+        add(All.ofChannels, figures.channels) { ["channel": $0.name] }
+        // A sum over the open channels would fall when one closes, and Prometheus would take that for a restart.
+        let counts =
+            isSummed
+            ? [("", figures.overview.messageStats)]
+            : figures.channels.map { ($0.name, $0.messageStats ?? MessageStats()) }
+        add(All.ofMessages, counts) { ["channel": $0.channel] }
+        if families == nil {
+            text.add(All.totals, of: [figures], prefix: prefix) { _ in [:] }
+            text.add(All.global, of: [figures], prefix: prefix) { _ in ["protocol": "amqp091"] }
+        }
+        text.add([Metric("build_info", "Versions") { _ in 1 }], of: [figures.overview], prefix: "rabbitmq_") {
+            [
+                "product_name": $0.productName ?? "", "product_version": $0.productVersion ?? "",
+                "rabbitmq_version": $0.rabbitmqVersion ?? "",
+            ]
+        }
+        text.add([Metric("identity_info", "Names") { _ in 1 }], of: [figures.overview], prefix: "rabbitmq_") {
+            ["rabbitmq_node": $0.node ?? "", "rabbitmq_cluster": $0.clusterName ?? ""]
+        }
+        return text
+    }
+}
+
+extension MetricsText {
+    fileprivate var reply: APIReply {
+        APIReply(status: 200, headers: [.contentType: "text/plain; version=0.0.4; charset=utf-8"], body: bytes)
+    }
+}

@@ -1,0 +1,71 @@
+internal import WarrenManagementModel
+
+/// Which page of a list a query asks for (RabbitMQ's HTTP API, "Pagination").
+struct Paging {
+    let page: Int
+    let size: Int
+    /// A part of the names that are asked for, or an expression for them; empty for all.
+    let name: String
+    let usesRegex: Bool
+
+    /// Nil if the query asks for no page; RabbitMQ ignores `name` then. Refuses invalid numbers and numbers out of
+    /// range, as RabbitMQ does.
+    init?(_ query: [String: String]) throws(APIFailure) {
+        guard let asked = query["page"] else { return nil }
+        guard let page = Int(asked), let size = Int(query["page_size"] ?? "100") else {
+            throw .bad("Pagination parameters are invalid")
+        }
+        guard page >= 1, (1...EndpointCapabilities.largestPage).contains(size) else {
+            throw APIFailure(
+                status: 400, error: "invalid_pagination_parameters",
+                reason: "Invalid pagination parameters: page number \(page), page size \(size)")
+        }
+        self.page = page
+        self.size = size
+        name = query["name"] ?? ""
+        usesRegex = query["use_regex"] == "true"
+    }
+
+    /// The answer with a page that has been cut out. Refuses a page that begins past the end.
+    func reply<Item: Encodable>(_ page: Page<Item>) throws(APIFailure) -> APIReply {
+        let count = page.filteredCount
+        guard self.page - 1 <= count / size else {
+            throw APIFailure(
+                status: 400, error: "page_out_of_range",
+                reason: "Page out of range, page: \(self.page) page size: \(size), len: \(count)")
+        }
+        var page = page
+        if count == 0 { page.pageCount = 0 }
+        var reply = try APIReply.json(page)
+        reply.isPage = true
+        return reply
+    }
+}
+
+extension APIReply {
+    /// A list that may be asked for by pages: whole, or the page that the query asks for. `items` are in the order that
+    /// counts if the query names none.
+    static func list<Item: Encodable>(
+        _ items: [Item], _ query: [String: String], name: (Item) -> String
+    ) throws -> APIReply {
+        guard let paging = try Paging(query) else { return try .json(items) }
+        var matching = paging.usesRegex ? try NameExpression(paging.name).filter(items, name: name) : items
+        if let order = ListOrder(query) {
+            let written = WrittenJSON(bytes: try JSONWriter.write(matching)[...])
+            matching = order.positions(of: written.items ?? []).map { matching[$0] }
+        }
+        let request = ListRequest(
+            page: paging.page, pageSize: paging.size, nameFilter: paging.usesRegex ? "" : paging.name)
+        var page = request.page(of: matching, name: name, vhost: { _ in nil })
+        page.totalCount = items.count
+        return try paging.reply(page)
+    }
+}
+
+extension Array {
+    /// In the order of RabbitMQ's lists: by vhost, then by name.
+    func sorted(byID id: (Element) -> ObjectID) -> [Element] {
+        let ids = map(id)
+        return indices.sorted { ids[$0] < ids[$1] }.map { self[$0] }
+    }
+}

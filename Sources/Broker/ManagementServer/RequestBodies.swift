@@ -1,0 +1,29 @@
+internal import Synchronization
+
+/// Counts the memory of request bodies, for all listeners of a process, and limits it.
+package final class RequestBodies: Sendable {
+    /// The largest body of a request, bytes.
+    package static let maxSize = 32 << 20
+    /// Most bytes that all bodies may take together.
+    static let limit = 2 * maxSize
+
+    private let taken = Atomic<Int>(0)
+
+    /// None yet.
+    package init() {}
+
+    /// Bytes that all bodies take now.
+    package var bytes: Int { taken.load(ordering: .relaxed) }
+
+    /// Reserves memory for more bytes; false if the limit is reached.
+    func reserve(_ count: Int) -> Bool {
+        guard taken.add(count, ordering: .relaxed).newValue <= Self.limit else {
+            give(count)
+            return false
+        }
+        return true
+    }
+
+    /// Releases memory that `take` has reserved.
+    func give(_ count: Int) { taken.subtract(count, ordering: .relaxed) }
+}

@@ -1,0 +1,47 @@
+internal import WarrenManagementModel
+
+extension Route {
+    /// What a user needs for a route (RabbitMQ, "Management Plugin": access and permissions). Every route needs at least
+    /// the tag `management`. What is in a list, and the permissions for an operation, are the endpoint's concern.
+    enum Precondition: Sendable {
+        /// If the path names a vhost, a permission in it or the tag `administrator`.
+        case management
+        /// The same, but the tag `monitoring` is enough without a permission.
+        case sight
+        /// The tag `policymaker`, and a vhost as for `management`.
+        case policymaker
+        case monitoring
+        case administrator
+    }
+}
+
+extension ManagementAPI {
+    /// Throws 401 with RabbitMQ's reason unless the user has what a route needs, or 404 for a vhost that is not there.
+    func authorize(_ account: Account, for need: Route.Precondition, vhost: String?) async throws {
+        switch need {
+        case .administrator: if !account.has(.administrator) { throw APIFailure.refused("Not administrator user") }
+        case .monitoring: if !account.has(.monitoring) { throw APIFailure.refused("Not monitor user") }
+        case .policymaker: if !account.has(.policymaker) { throw APIFailure.notYours }
+        case .management, .sight: break
+        }
+        guard let vhost, !account.sees(contentsOf: vhost) else { return }
+        if need == .sight || need == .monitoring, account.sees(vhost: vhost) { return }
+        guard try await has(vhost: vhost) else { throw APIFailure.notFound }
+        throw need == .policymaker ? APIFailure.notYours : .refused("User not authorised to access virtual host")
+    }
+
+    /// Whether a vhost exists, whether the user may see it or not.
+    func has(vhost: String) async throws -> Bool {
+        try await exists { try await endpoint.settings([], vhost: vhost, name: nil) }
+    }
+}
+
+extension APIFailure {
+    static let notYours = refused("User not authorised to access object")
+    static let noVhost = APIFailure(status: 404, error: "not_found", reason: "vhost_not_found")
+
+    /// The password is right, but the user may not do this. RabbitMQ answers 401, not 403.
+    static func refused(_ reason: String) -> APIFailure {
+        APIFailure(status: 401, error: "not_authorised", reason: reason)
+    }
+}

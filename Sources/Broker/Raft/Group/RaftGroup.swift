@@ -1,0 +1,236 @@
+internal import WarrenBasics
+
+/// One member of one Raft group: a deterministic state machine without I/O, threads or clocks.
+///
+/// Events go in as calls; what is to be done comes out in a `RaftOutput` that the owner uses again and again. The loop
+/// that an owner writes, once per batch of events and for any number of groups:
+///
+/// ```swift
+/// for message in received { groups[message.group].step(message, now: now, into: &output) }
+/// for command in commands { try groups[command.group].propose(command.payload) }
+/// for write in synced { groups[write.group].persisted(write.ticket, now: now, into: &output) }
+/// for group in overdue { groups[group].tick(now: now, into: &output) }         // nextDeadline has passed
+/// for event in monitorOutput.events { /* peerUp or peerDown, for every group */ }
+/// for group in touched { groups[group].flush(now: now, into: &output) }        // until !needsFlush
+///
+/// for write in output.writes { journal.append(write, output.entries(of: write)) } // reported when durable
+/// for message in output.messages { links[message.to.node].send(message) }         // may overtake the writes
+/// for apply in output.applies { for entry in output.entries(of: apply) { /* apply it */ } }
+/// for read in output.reads { /* answer it */ }
+/// output.removeAll()
+/// ```
+///
+/// **Events and flush.** An event puts into the output at once what cannot wait: votes, refusals, statuses. The rest is
+/// collected for the whole batch and comes out in `flush`: one write with one ticket, one append per follower, one
+/// reply to the leader.
+///
+/// **Durability.** Persisting is asynchronous, and only promises wait for it. A vote, a candidate's own vote and its
+/// requests are held back until the hard state they rely on is durable. A reply to the leader names only durable
+/// entries. A leader counts its own copy of an entry only up to its own durable index (thesis §10.2.1).
+///
+/// **Time.** There are no heartbeats per group. Nodes exchange them in pairs (`PeerMonitor`), and a group hears
+/// `peerDown` and `peerUp`. A follower whose leader's node is up has no timer; a leader has one only while a member
+/// that is up owes it an answer. So an idle group has no `nextDeadline` and sends nothing, and the group reacts to a
+/// crash as soon as the node's links close.
+///
+/// **Peers.** Messages may be lost, delayed, duplicated and reordered, and may contain anything that decodes. A message
+/// that no correct member could have sent is ignored. A mistake of the *owner* traps, with a sentence that explains it.
+///
+/// **Cost.** An idle group is some 600 bytes, its log, and no timer. An event of a group of n members costs O(n)
+/// without allocating; an append allocates its array of entries, which followers at the same index share.
+///
+/// Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)" (Raft §);
+/// Ongaro, "Consensus: Bridging Theory and Practice" (thesis §).
+public struct RaftGroup: Sendable {
+    /// What a member is doing.
+    public enum Role: Sendable {
+        /// Follows a leader, or waits for one.
+        case follower
+        /// Asks whether it would win an election (thesis §9.6).
+        case preCandidate
+        /// Stands for election.
+        case candidate
+        /// Leads.
+        case leader
+    }
+
+    /// The group's number, given by the owner.
+    public let id: UInt64
+    /// Which of its members this is.
+    public let member: MemberID
+    /// Times and limits.
+    public let settings: RaftSettings
+
+    /// What it is doing.
+    public internal(set) var role = Role.follower
+    /// The latest term it has seen.
+    public internal(set) var term: UInt64
+    /// Whom it voted for in this term.
+    public internal(set) var vote: MemberID?
+    /// The leader of this term, as far as it is known.
+    public internal(set) var leader: MemberID?
+    /// The highest index known to be committed.
+    public internal(set) var commitIndex: UInt64
+    /// The highest index given out to be applied.
+    public internal(set) var appliedIndex: UInt64
+    /// The highest index that is durable here, as far as the owner has said.
+    public internal(set) var durableIndex: UInt64
+    /// The position and the membership of the newest snapshot here.
+    public internal(set) var snapshot: SnapshotMark
+    /// Whether an event has left something for `flush` to do.
+    public internal(set) var needsFlush = false
+
+    var log: RaftLog
+    var memberships: MembershipHistory
+    var random: SplitMix64
+    #if PLANTED_FAULTS
+        /// A deliberate bug, which only tests set.
+        public var plantedFault: PlantedFault?
+    #endif
+
+    // Peers.
+    /// Sorted.
+    var upNodes: [UInt32]
+    /// The leader has been heard from since its node came up.
+    var isLeaderConfirmed = false
+    var electionDeadline: UInt64?
+    /// Shortest wait before the next election. It begins short when the leader is known to be down, and doubles with
+    /// each attempt, in case slow disks are the cause.
+    var electionWait: UInt64
+
+    /// Set for a removed leader that stopped before a majority was known to know of its removal.
+    var isRetiring = false
+    /// It is a member as of the last membership that was applied.
+    var isMemberApplied: Bool
+
+    // Durability.
+    var lastTicket: UInt64 = 0
+    var durableTicket: UInt64 = 0
+    /// The write that holds the present hard state.
+    var hardStateTicket: UInt64 = 0
+    var isHardStateUnwritten = false
+    /// The first entry that has not been given out to be persisted.
+    var firstUnwritten: UInt64?
+    /// A snapshot has replaced the log, and the next write must replace the stored log too.
+    var isLogResetUnwritten = false
+    var pendingWrites: [PendingWrite] = []
+    var held: [HeldMessage] = []
+    var isApplyingHeld = false
+
+    // As follower.
+    /// Up to here the log equals that of this term's leader.
+    var verifiedIndex: UInt64
+    var leaderRound: UInt64 = 0
+    /// Whether the leader gets a reply at the next flush, and whether it gets one when more is durable.
+    var isReplyDue = false
+    var isReplyOwed = false
+    var incoming: IncomingSnapshot?
+
+    // As candidate.
+    var granted: [MemberID] = []
+
+    // As leader.
+    /// Sorted by member.
+    var progress: [Progress] = []
+    /// The entry that began the term.
+    var termStart: UInt64 = 0
+    var uncommittedBytes = 0
+    /// The latest round of messages that confirms to reads that this member leads, and whether it is still to be sent.
+    var round: UInt64 = 0
+    var isRoundUnsent = false
+    var reads: [PendingRead] = []
+    /// Kept until the next leader is known, even when this member no longer leads.
+    var transfer: Transfer?
+    var quorumDeadline: UInt64?
+    var noticeDeadline: UInt64?
+
+    /// Starts a member with what its disk has.
+    ///
+    /// - Parameters:
+    ///   - id: The group.
+    ///   - member: Which member it is; never one that lost data.
+    ///   - stored: The persisted state, without `damage`. For a new group: the beginning with its voters, the same for
+    ///     each of them. For a member that joins later: the beginning with `Membership.none`; a leader sends it the
+    ///     rest.
+    ///   - upNodes: The nodes that are up now.
+    ///   - settings: Times and limits, the same for all members.
+    ///   - seed: Seed of its random time-outs, different for each member.
+    ///   - now: The time, in nanoseconds.
+    public init(
+        id: UInt64, member: MemberID, stored: StoredState, upNodes: [UInt32] = [],
+        settings: RaftSettings = RaftSettings(), seed: UInt64, now: UInt64
+    ) {
+        self.id = id
+        self.member = member
+        precondition(settings.isSensible, "group \(id) has settings that make no sense: \(settings)")
+        if let damage = stored.damage { preconditionFailure("the stored log of group \(id) is damaged: \(damage)") }
+        self.settings = settings
+        electionWait = settings.electionTimeout
+        self.upNodes = upNodes.sorted()
+        random = SplitMix64(seed: seed)
+        snapshot = stored.snapshot
+        let base = stored.snapshot.position
+        log = RaftLog(base: base)
+        memberships = MembershipHistory(stored.snapshot.membership, at: base.index)
+        let isOther = stored.isReplaced
+        for entry in stored.entries where entry.index > base.index && !isOther {
+            log.append(entry)
+            if entry.kind == .membership, let membership = Membership(decoding: entry.payload.bytes) {
+                memberships.append(membership, at: entry.index)
+            }
+        }
+        // The snapshot may have become durable before the term in which it came.
+        term = max(stored.hardState.term, log.last.term)
+        vote = term == stored.hardState.term ? stored.hardState.vote : nil
+        isMemberApplied = stored.snapshot.membership.contains(member)
+        commitIndex = base.index
+        appliedIndex = base.index
+        durableIndex = log.last.index
+        verifiedIndex = base.index
+        isHardStateUnwritten = term != stored.hardState.term
+        // The replaced entries must not stay beside what is written next: the next start would discard the new entries
+        // with them.
+        isLogResetUnwritten = isOther
+        needsFlush = isHardStateUnwritten || isOther
+        // The only voter need not wait for another leader.
+        if memberships.latest.voters == [member] { electionDeadline = now } else { updateElectionTimer(now: now) }
+    }
+
+    /// The members, as of the last entry of the log: a change is in force before it is committed (thesis §4.1).
+    public var membership: Membership { memberships.latest }
+    /// The membership at an index of the log that is not below its base.
+    public func membership(at index: UInt64) -> Membership { memberships.membership(at: index) }
+    /// The last entry of the log.
+    public var lastPosition: LogPosition { log.last }
+    /// The entry before the first that the log still has.
+    public var basePosition: LogPosition { log.base }
+    /// Memory of the entries in the log, in bytes.
+    public var logBytes: Int { log.byteCount }
+    /// Whether this member leads and has applied all that was committed before it did.
+    public var hasCaughtUpAsLeader: Bool { role == .leader && termStart <= appliedIndex }
+    /// Whether this member votes.
+    public var isVoter: Bool { memberships.latest.isVoter(member) }
+    /// The hard state, durable or not.
+    public var hardState: HardState { HardState(term: term, vote: vote) }
+
+    /// The term of the entry at an index; nil when the log does not hold it.
+    public func term(at index: UInt64) -> UInt64? { log.term(at: index) }
+
+    /// The entry at an index; nil when the log does not hold it.
+    public func entry(at index: UInt64) -> RaftEntry? {
+        index > log.base.index && index <= log.last.index ? log[index] : nil
+    }
+
+    /// When `tick` is to be called at the latest, in nanoseconds; nil when nothing is awaited. Valid after `flush`.
+    public var nextDeadline: UInt64? {
+        guard role == .leader else { return electionDeadline }
+        var earliest = UInt64.max
+        if let transfer { earliest = min(earliest, transfer.deadline) }
+        if let quorumDeadline { earliest = min(earliest, quorumDeadline) }
+        if let noticeDeadline { earliest = min(earliest, noticeDeadline) }
+        for peer in progress where peer.isUp {
+            if let retryAt = peer.retryAt { earliest = min(earliest, retryAt) }
+        }
+        return earliest == .max ? nil : earliest
+    }
+}

@@ -1,0 +1,132 @@
+internal import NIOCore
+internal import NIOSSL
+internal import NIOTLS
+internal import WarrenAuth
+
+/// Stands behind the TLS handler. Limits the time of the handshake, says why one has failed, and tells the later
+/// handlers who the client is.
+final class HandshakeWatch: ChannelInboundHandler {
+    typealias InboundIn = ByteBuffer
+
+    /// As long as a client has for the handshake of AMQP.
+    static let seconds: Int64 = 10
+
+    private enum Phase { case shakingHands, admitted, refused }
+
+    private let login: TLSOptions.Login
+    private let refused: ServerTLS.Refused
+    private var phase = Phase.shakingHands
+    private var deadline: Scheduled<Void>?
+    /// Kept, because a closed socket no longer tells it.
+    private var address = "unknown"
+
+    init(login: TLSOptions.Login, refused: @escaping ServerTLS.Refused) {
+        self.login = login
+        self.refused = refused
+    }
+
+    func channelActive(context: ChannelHandlerContext) {
+        address = context.remoteAddress?.ipAddress ?? address
+        deadline = context.eventLoop.assumeIsolated().scheduleTask(in: .seconds(Self.seconds)) {
+            self.refuse("it has not finished the TLS handshake within \(Self.seconds) s", context)
+        }
+        context.fireChannelActive()
+    }
+
+    func channelInactive(context: ChannelHandlerContext) {
+        endDeadline()
+        context.fireChannelInactive()
+    }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        // A refused client may have sent bytes right behind its handshake.
+        if phase == .admitted { context.fireChannelRead(data) }
+    }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        guard case TLSUserEvent.handshakeCompleted = event else { return context.fireUserInboundEventTriggered(event) }
+        endDeadline()
+        do {
+            try admit(context)
+        } catch {
+            refuse("its certificate cannot be read: \(error)", context)
+        }
+    }
+
+    private func admit(_ context: ChannelHandlerContext) throws {
+        let pipeline = context.pipeline.syncOperations
+        var client = ClientTLS(version: try pipeline.nioSSL_tlsVersion() == .tlsv12 ? "tlsv1.2" : "tlsv1.3")
+        if let certificate = try pipeline.nioSSL_peerCertificate() {
+            let (begin, end) = (Int(certificate.notValidBefore), Int(certificate.notValidAfter))
+            // TLS does not verify the certificate again when a client resumes a session.
+            if end.isPast { return refuse("its certificate has expired at \(end.isoTime)", context) }
+            let (issuer, subject) = try DistinguishedName.names(ofCertificate: certificate.toDERBytes())
+            client.certificate = ClientTLS.Certificate(
+                subject: subject.text, issuer: issuer.text, validity: "\(begin.isoTime) - \(end.isoTime)")
+            switch login {
+            case .distinguishedName: client.user = subject.text
+            case .commonName: client.user = subject.commonName
+            case .off: break
+            }
+        }
+        phase = .admitted
+        context.fireUserInboundEventTriggered(client)
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        switch error {
+        // Many clients close without `close_notify`. AMQP and HTTP notice by themselves when a message is cut off.
+        case NIOSSLError.uncleanShutdown: break
+        // A client that only looks whether the port is open is not worth a line in the log.
+        case NIOSSLError.handshakeFailed(.sslError([.eofDuringHandshake])): break
+        case NIOSSLError.handshakeFailed(let reason): refuse(Self.explain(reason), context)
+        default: context.fireErrorCaught(error)
+        }
+    }
+
+    private func refuse(_ reason: String, _ context: ChannelHandlerContext) {
+        guard phase == .shakingHands else { return }
+        phase = .refused
+        refused(address, reason)
+        context.closeBeneathTLS()
+    }
+
+    private func endDeadline() {
+        deadline?.cancel()
+        deadline = nil
+    }
+
+    /// BoringSSL's names of reasons, which SwiftNIO SSL gives only as text, with words for the operator.
+    private static let reasons: [(names: [String], text: String)] = [
+        (
+            ["WRONG_VERSION_NUMBER", "HTTP_REQUEST", "HTTPS_PROXY_REQUEST"],
+            "it sent plain text to a TLS port. Let it use amqps:// or https://"
+        ),
+        (["UNSUPPORTED_PROTOCOL"], "its TLS is too old. Let it use TLS 1.2 or later"),
+        (["NO_SHARED_CIPHER"], "it knows no cipher of this broker. Let it use ECDHE with AES-GCM or ChaCha20"),
+        (["PEER_DID_NOT_RETURN_A_CERTIFICATE"], "it has shown no certificate, and this broker requires one"),
+        (
+            ["CERTIFICATE_VERIFY_FAILED"],
+            "its certificate is not signed by a trusted authority, is not valid now, or is not for clients"
+        ),
+        // With TLS 1.3, OpenSSL sends its alert unencrypted where BoringSSL expects an encrypted one.
+        (
+            ["DECRYPTION_FAILED_OR_BAD_RECORD_MAC"],
+            "it broke off the TLS handshake; probably it does not trust the broker's certificate"
+        ),
+        (["ALERT_CERTIFICATE_EXPIRED"], "it says that the broker's certificate has expired"),
+        (
+            ["ALERT_UNKNOWN_CA", "ALERT_BAD_CERTIFICATE", "ALERT_CERTIFICATE_UNKNOWN"],
+            "it does not trust the broker's certificate. Give it the authority, and a host name of the certificate"
+        ),
+    ]
+
+    private static func explain(_ error: BoringSSLError) -> String {
+        // Each error of the stack reads "error:NUMBER:LIBRARY:OPENSSL_internal:NAME at FILE:LINE".
+        let names = "\(error)".split(separator: "OPENSSL_internal:").dropFirst().map {
+            $0.prefix { $0.isUppercase || $0.isNumber || $0 == "_" }
+        }
+        let known = reasons.first { $0.names.contains { name in names.contains { $0.hasSuffix(name) } } }
+        return known?.text ?? "the TLS handshake failed (\(names.joined(separator: ", ")))"
+    }
+}

@@ -1,0 +1,121 @@
+internal import Foundation
+internal import NIOCore
+internal import NIOSSL
+
+/// A file of ``TLSOptions`` cannot be used.
+package struct TLSFileError: Error, Hashable, CustomStringConvertible {
+    /// The file, what is wrong with it, and what to do. Never any of its contents.
+    package let description: String
+
+    init(_ description: String) { self.description = description }
+}
+
+/// The contents of the files of ``TLSOptions`` at one moment, checked and ready for connections.
+struct TLSFiles: Sendable {
+    /// Most bytes of a file. All public authorities together take a quarter of a MiB.
+    static let maxBytes = 4 << 20
+    /// For TLS 1.2: only suites with forward secrecy and authenticated encryption (RFC 9325 §4.2).
+    private static let cipherSuites = "ECDH+AESGCM:ECDH+CHACHA20"
+    /// How long a close waits for the client's `close_notify`. It need not wait at all (RFC 8446 §6.1).
+    private static let closeWait = TimeAmount.milliseconds(500)
+
+    let context: NIOSSLContext
+    let expiry: ServerTLS.Expiry
+
+    /// Reads all files; blocks meanwhile.
+    init(_ options: TLSOptions) throws(TLSFileError) {
+        let chain = try Self.certificates(in: options.certificate, "certificate")
+        var configuration = TLSConfiguration.makeServerConfiguration(
+            certificateChain: chain.map { .certificate($0) }, privateKey: .privateKey(try Self.key(options)))
+        configuration.minimumTLSVersion = .tlsv12
+        configuration.cipherSuites = Self.cipherSuites
+        configuration.shutdownTimeout = Self.closeWait
+        var authorities: [NIOSSLCertificate] = []
+        if let clients = options.clients {
+            authorities = try Self.certificates(in: clients.authorities, "authorities")
+            configuration.certificateVerification =
+                clients.needCertificate ? .noHostnameVerification : .optionalVerification
+            // A client with several certificates chooses by these names.
+            configuration.sendCANameList = true
+        }
+        // Never the system's authorities: they sign certificates for everybody.
+        configuration.trustRoots = .certificates(authorities)
+        do {
+            context = try NIOSSLContext(configuration: configuration)
+        } catch NIOSSLError.failedToLoadPrivateKey {
+            throw TLSFileError(
+                "the key in \(options.key) does not fit the first certificate in \(options.certificate). "
+                    + "Put the server's own certificate first, and its intermediate certificates behind it")
+        } catch {
+            throw TLSFileError(
+                "the certificate in \(options.certificate) cannot be used for TLS (\(error)). "
+                    + "Use one with an RSA or ECDSA key")
+        }
+        expiry = ServerTLS.Expiry(
+            certificates: chain.map { Int($0.notValidAfter) }, authorities: authorities.map { Int($0.notValidAfter) })
+    }
+
+    /// At least one certificate.
+    private static func certificates(in path: String, _ role: String) throws(TLSFileError) -> [NIOSSLCertificate] {
+        let bytes = try read(path, role)
+        do {
+            return try NIOSSLCertificate.fromPEMBytes(bytes)
+        } catch {
+            throw TLSFileError(
+                "the \(role) file \(path) holds no certificate, or a damaged one. "
+                    + "Use a PEM file, with the line -----BEGIN CERTIFICATE-----")
+        }
+    }
+
+    private static func key(_ options: TLSOptions) throws(TLSFileError) -> NIOSSLPrivateKey {
+        let bytes = try read(options.key, "key")
+        let passphrase = try options.passphraseFile.map(passphrase)
+        do {
+            return try NIOSSLPrivateKey(bytes: bytes, format: .pem) { $0(passphrase ?? []) }
+        } catch {
+            // Both PEM forms of an encrypted key have this word in a header (RFC 7468 §11, RFC 1421 §4.6.1.1).
+            guard bytes.contains("ENCRYPTED".utf8) else {
+                throw TLSFileError(
+                    "the key file \(options.key) holds no private key, or a damaged one. "
+                        + "Use a PEM file, with a line such as -----BEGIN PRIVATE KEY-----")
+            }
+            guard let file = options.passphraseFile else {
+                throw TLSFileError(
+                    "the key in \(options.key) is encrypted. Put its passphrase into a file, and name that with "
+                        + "--tls-passphrase-file")
+            }
+            throw TLSFileError("the passphrase in \(file) does not open the key in \(options.key)")
+        }
+    }
+
+    private static func passphrase(in path: String) throws(TLSFileError) -> [UInt8] {
+        let line = try read(path, "passphrase").prefix { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }
+        // SwiftNIO SSL takes no other characters.
+        guard line.allSatisfy(Unicode.ASCII.isASCII) else {
+            throw TLSFileError("the passphrase in \(path) is not ASCII. Encrypt the key with a passphrase that is")
+        }
+        return Array(line)
+    }
+
+    /// The bytes of a file, at least one.
+    private static func read(_ path: String, _ role: String) throws(TLSFileError) -> [UInt8] {
+        func failure(_ reason: String) -> TLSFileError { TLSFileError("the \(role) file \(path) \(reason)") }
+        // Without O_NONBLOCK, opening a pipe would wait for its writer.
+        let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
+        guard descriptor >= 0 else { throw failure("cannot be read: \(String(cString: strerror(errno)))") }
+        let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+        var status = stat()
+        guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
+            throw failure("is no regular file")
+        }
+        let data: Data?
+        do {
+            data = try file.read(upToCount: maxBytes + 1)
+        } catch {
+            throw failure("cannot be read: \(error.localizedDescription)")
+        }
+        guard let data, !data.isEmpty else { throw failure("is empty") }
+        guard data.count <= maxBytes else { throw failure("is larger than \(maxBytes >> 20) MiB") }
+        return Array(data)
+    }
+}

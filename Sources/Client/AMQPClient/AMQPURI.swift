@@ -1,0 +1,109 @@
+package import WarrenProxy
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
+
+/// A broker's address and login: `amqp://user:password@host:port/vhost`, or `amqps://` for TLS (RabbitMQ, "URI
+/// Specification").
+///
+/// TLS options are query parameters with the names of RabbitMQ's "URI Query Parameters":
+///
+/// ```text
+/// amqps://ops@mq.example/orders?cacertfile=/etc/mq/ca.pem&certfile=/etc/mq/ops.pem&keyfile=/etc/mq/ops.key
+/// ```
+package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
+    /// How a connection is encrypted. Files are PEM.
+    package struct TLS: Hashable, Sendable {
+        /// The certificate authorities to trust (`cacertfile`); nil for those of the system.
+        package var authorities: String?
+        /// The client's certificate, followed by its intermediate certificates (`certfile`).
+        package var certificate: String?
+        /// The private key of the client's certificate (`keyfile`).
+        package var key: String?
+        /// Whether the broker's certificate is verified (`verify`; false with `verify_none`).
+        package var verifies = true
+        /// The name that the certificate must have (`server_name_indication`); nil for the host.
+        package var serverName: String?
+
+        /// Trusts the system's authorities and sends no client certificate.
+        package init() {}
+    }
+
+    /// Host name or address.
+    package var host: String
+    /// Port; 5672 unless named, with TLS 5671.
+    package var port: Int
+    /// User; guest unless named.
+    package var user: String
+    /// Password; guest unless named.
+    package var password: String
+    /// Virtual host; "/" unless named.
+    package var virtualHost: String
+    /// How the connection is encrypted; nil where it is not.
+    package var tls: TLS?
+    /// Whether the broker takes the user from the client's certificate (`auth_mechanism=external`).
+    package var hasExternalLogin = false
+    /// The proxy to connect through, as `ProxyRules` has chosen it for the host; nil for a direct connection.
+    package var proxy: ProxyServer?
+    /// Asked before each connection is opened, and for fresh tokens while it lasts.
+    package var hooks: ConnectionHooks?
+
+    /// Address and login from their parts.
+    package init(host: String, port: Int, user: String, password: String, virtualHost: String = "/", tls: TLS? = nil) {
+        self.host = host
+        self.port = port
+        self.user = user
+        self.password = password
+        self.virtualHost = virtualHost
+        self.tls = tls
+    }
+
+    /// Reads a URI; `user` and `password` are used if it names none.
+    ///
+    /// - Throws: `ClientError.badURI` with the reason.
+    package init(_ text: String, user: String = "guest", password: String = "guest") throws(ClientError) {
+        guard let url = URLComponents(string: text), let scheme = url.scheme, scheme == "amqp" || scheme == "amqps",
+            var host = url.host, !host.isEmpty
+        else { throw .badURI("it is not amqp://user:password@host:port/vhost") }
+        if host.hasPrefix("["), host.hasSuffix("]") { host = String(host.dropFirst().dropLast()) }
+        let port = url.port ?? (scheme == "amqps" ? 5671 : 5672)
+        guard (1...65535).contains(port) else { throw .badURI("\(port) is not a port") }
+        self.init(
+            host: host, port: port, user: url.user ?? user, password: url.password ?? password,
+            // No path means the virtual host "/"; the path "/" means the virtual host with an empty name.
+            virtualHost: url.path.isEmpty ? "/" : String(url.path.dropFirst()), tls: scheme == "amqps" ? TLS() : nil)
+        for item in url.queryItems ?? [] { try apply(item.name, item.value ?? "") }
+    }
+
+    private mutating func apply(_ name: String, _ value: String) throws(ClientError) {
+        switch name {
+        case "auth_mechanism":
+            guard ["plain", "external"].contains(value) else { throw .badURI("auth_mechanism is plain or external") }
+            hasExternalLogin = value == "external"
+        // Accepted but ignored: the code that opens the connection sets these.
+        case "heartbeat", "connection_timeout", "channel_max": break
+        case "cacertfile", "certfile", "keyfile", "verify", "server_name_indication":
+            guard var tls else { throw .badURI("\(name) needs amqps://") }
+            switch name {
+            case "cacertfile": tls.authorities = value
+            case "certfile": tls.certificate = value
+            case "keyfile": tls.key = value
+            case "server_name_indication": tls.serverName = value
+            default:
+                guard ["verify_peer", "verify_none"].contains(value) else {
+                    throw .badURI("verify is verify_peer or verify_none")
+                }
+                tls.verifies = value == "verify_peer"
+            }
+            self.tls = tls
+        default:
+            throw .badURI("'\(name)' is none of RabbitMQ's URI query parameters")
+        }
+    }
+
+    /// Host and port, without credentials.
+    package var description: String { HostName(host).authority(port: port) }
+}

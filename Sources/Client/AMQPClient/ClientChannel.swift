@@ -1,0 +1,301 @@
+internal import NIOCore
+package import WarrenAMQP
+
+/// A channel of a client connection.
+///
+/// The `async` calls may come from anywhere. Everything else — publishing, acknowledging, the callbacks — belongs to
+/// the connection's event loop.
+package final class ClientChannel: @unchecked Sendable {
+    let number: UInt16
+    private let wire: ClientWire
+    /// Callbacks of pending methods; the broker replies in the order of the methods.
+    private var waiting = CircularBuffer<Reply>()
+    /// Why the channel has ended; nil while it is open.
+    package private(set) var failure: ClientError?
+    private var content: PartialContent?
+    /// Exchange and routing key of `content`, and its header. The memory is reused for the next message.
+    private var address: [UInt8] = []
+    private var header: [UInt8] = []
+
+    /// Called for each `basic.ack` and `basic.nack` in confirm mode: tag, multiple, and whether it is an ack.
+    package var onConfirm: ((UInt64, Bool, Bool) -> Void)?
+    /// Called for each delivery, and for the message behind each `basic.get-ok`.
+    package var onDelivery: ((Delivery) -> Void)?
+    /// Called for each message that the broker returned because no queue takes it; its confirm follows.
+    package var onReturn: ((ClientMessage) -> Void)?
+    /// Called with the consumer tag when the broker cancels a consumer, for example because its queue was deleted
+    /// (RabbitMQ, "Consumer Cancel Notification").
+    package var onCancel: ((String) -> Void)?
+    /// Called when all frames of one read have been handled: a good time to acknowledge them together.
+    package var onBatchEnd: (() -> Void)?
+    /// Called when `isWritable` becomes true again.
+    package var onWritable: (() -> Void)?
+    /// Called when the broker closed the channel or the connection ended.
+    package var onEnd: ((ClientError) -> Void)?
+
+    /// Most octets kept of a body that comes in several frames; the rest is dropped as it arrives. The message's header
+    /// has the whole size.
+    package var keptBodyBytes = Int.max
+
+    /// A delivered message; its bytes are valid during the callback.
+    package struct Delivery {
+        /// Number of the delivery on its channel.
+        package let tag: UInt64
+        /// Whether it was delivered before.
+        package let isRedelivered: Bool
+        package let message: ClientMessage
+        package var body: UnsafeRawBufferPointer { message.body }
+    }
+
+    /// Receives the reply to a method, on the event loop.
+    package typealias Reply = (Result<Method, ClientError>) -> Void
+
+    private struct PartialContent {
+        var tag: UInt64 = 0
+        var isRedelivered = false
+        var isReturn = false
+        /// Length of the body, once the header has come.
+        var expected: UInt64?
+        var received: UInt64 = 0
+        var body: [UInt8] = []
+    }
+
+    init(number: UInt16, wire: ClientWire) {
+        self.number = number
+        self.wire = wire
+    }
+
+    // MARK: Asking
+
+    /// Sends a method and waits for its reply.
+    /// - Throws: The error with which the broker closed the channel or the connection.
+    @discardableResult
+    package func call(_ method: some MethodPayload & Sendable) async throws(ClientError) -> Method {
+        let reply: Result<Method, ClientError> = await withCheckedContinuation { continuation in
+            wire.eventLoop.execute { [self] in
+                ask(method) { continuation.resume(returning: $0) }
+            }
+        }
+        return try reply.get()
+    }
+
+    /// Sends methods at once and waits for the reply to each, so that a thousand declarations take about as long as
+    /// one.
+    /// - Throws: The error with which the broker closed the channel or the connection.
+    package func call(all methods: [some MethodPayload & Sendable]) async throws(ClientError) {
+        guard let last = methods.last else { return }
+        wire.eventLoop.execute { [self] in
+            // A refusal closes the channel, so the last method fails as well.
+            for method in methods.dropLast() { ask(method) { _ in } }
+        }
+        try await call(last)
+    }
+
+    /// Runs work on the connection's loop.
+    package func onLoop(_ work: @escaping @Sendable (ClientChannel) -> Void) {
+        wire.eventLoop.execute { [self] in work(self) }
+    }
+
+    /// Runs work on the connection's loop after a delay; never if the loop has ended by then.
+    package func onLoop(afterNanoseconds delay: UInt64, _ work: @escaping @Sendable (ClientChannel) -> Void) {
+        wire.eventLoop.scheduleTask(in: .nanoseconds(Int64(clamping: delay))) { [self] in work(self) }
+    }
+
+    /// Runs work on the loop at the next multiple of an interval. So clients with the same interval wake up together, and
+    /// a node stores their messages with one sync.
+    package func onBeat(of interval: Duration, _ work: @escaping @Sendable (ClientChannel) -> Void) {
+        let length = UInt64(TimeAmount(interval).nanoseconds)
+        let beat = NIODeadline.uptimeNanoseconds((NIODeadline.now().uptimeNanoseconds / length + 1) * length)
+        wire.eventLoop.scheduleTask(deadline: beat) { [self] in work(self) }
+    }
+
+    // MARK: On the loop
+
+    /// Sends a method and passes its reply to a callback, for callers that must stay on the event loop. The callback
+    /// runs exactly once, with an error if the broker refuses or the connection ends.
+    package func ask(_ method: some MethodPayload, then reply: @escaping Reply) {
+        if let failure { return reply(.failure(failure)) }
+        if wire.isOver { return reply(.failure(.disconnected)) }
+        waiting.append(reply)
+        wire.send(method, on: number)
+    }
+
+    /// False while too many bytes wait to be written to the socket.
+    package var isWritable: Bool { wire.isWritable }
+
+    /// Whether the socket is read. A consumer that cannot keep up sets false, so that messages wait at the broker.
+    /// Replies on all channels of the connection wait too.
+    package var isReading: Bool {
+        get { wire.isReading }
+        set { wire.isReading = newValue }
+    }
+
+    /// Why the broker blocks publishing on this connection; nil while it does not.
+    package var blockedReason: String? { wire.blockedReason }
+
+    /// Publishes a message; it is sent after the event loop's current task.
+    @inline(__always)
+    package func publish(_ template: PublishTemplate, body: UnsafeRawBufferPointer) {
+        template.write(body, channel: number, frameMax: wire.frameMax, into: &wire.outbound)
+        wire.flushSoon()
+    }
+
+    /// Publishes a message with its own properties instead of the template's, as
+    /// ``AMQP/ContentHeader/rewriteProperties(of:into:_:)`` writes them.
+    package func publish(_ template: PublishTemplate, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer)
+    {
+        template.write(body, properties: properties, channel: number, frameMax: wire.frameMax, into: &wire.outbound)
+        wire.flushSoon()
+    }
+
+    /// Requeues every unacknowledged delivery of the channel (AMQP 0-9-1 §1.8.3.13: tag 0 means all).
+    package func giveBackAll() {
+        wire.send(BasicNack(deliveryTag: 0, multiple: true, requeue: true), on: number)
+    }
+
+    /// Acknowledges a delivery, or with `multiple` all up to it.
+    package func acknowledge(_ tag: UInt64, multiple: Bool) {
+        wire.send(BasicAck(deliveryTag: tag, multiple: multiple), on: number)
+    }
+
+    /// Rejects a delivery. Without `requeue` the broker dead-letters or drops the message.
+    package func reject(_ tag: UInt64, requeue: Bool) {
+        wire.send(BasicReject(deliveryTag: tag, requeue: requeue), on: number)
+    }
+
+    // MARK: In
+
+    func receive(_ frame: ParsedFrame) {
+        switch frame.type {
+        case .method:
+            let id = frame.payload.count >= 4 ? UInt32(bigEndian: frame.payload.loadUnaligned(as: UInt32.self)) : 0
+            // These three have a routing key, which need not be UTF-8.
+            if id == BasicDeliver.id.rawValue {
+                receiveDeliver(frame.payload)
+            } else if id == BasicReturn.id.rawValue {
+                receiveReturn(frame.payload)
+            } else if let method = try? id == BasicGetOK.id.rawValue ? readGetOK(frame.payload) : .decode(frame.payload)
+            {
+                receive(method)
+            } else {
+                wire.end(.protocolViolation("a method that cannot be read"))
+            }
+        case .header:
+            guard frame.payload.count >= 12, content != nil else { return }
+            header.removeAll(keepingCapacity: true)
+            header.append(contentsOf: frame.payload)
+            let size = UInt64(bigEndian: frame.payload.loadUnaligned(fromByteOffset: 4, as: UInt64.self))
+            content?.expected = size
+            if size == 0 { deliver(UnsafeRawBufferPointer(start: nil, count: 0)) }
+        case .body:
+            receiveBody(frame.payload)
+        case .heartbeat:
+            break
+        }
+    }
+
+    private func readGetOK(_ payload: UnsafeRawBufferPointer) throws(WireError) -> Method {
+        var reader = WireReader(payload)
+        _ = try reader.readUInt32()
+        let (tag, isRedelivered) = (try reader.readUInt64(), try reader.readUInt8() != 0)
+        var rest = reader
+        let (exchange, key) = (try reader.readShortBytes(), try reader.readShortBytes())
+        let method = BasicGetOK(
+            deliveryTag: tag, redelivered: isRedelivered, exchange: String(decoding: exchange, as: UTF8.self),
+            routingKey: String(decoding: key, as: UTF8.self), messageCount: try reader.readUInt32())
+        content = PartialContent(tag: tag, isRedelivered: isRedelivered)
+        keepAddress(rest.readRest())
+        return .basicGetOK(method)
+    }
+
+    @inline(__always)
+    private func receiveDeliver(_ payload: UnsafeRawBufferPointer) {
+        var reader = WireReader(payload)
+        do throws(WireError) {
+            _ = try reader.readUInt32()
+            _ = try reader.readShortBytes()
+            let tag = try reader.readUInt64()
+            content = PartialContent(tag: tag, isRedelivered: try reader.readUInt8() != 0)
+            keepAddress(reader.readRest())
+        } catch {
+            content = nil
+        }
+    }
+
+    private func receiveReturn(_ payload: UnsafeRawBufferPointer) {
+        var reader = WireReader(payload)
+        do throws(WireError) {
+            _ = try reader.readBytes(6)
+            _ = try reader.readShortBytes()
+            content = PartialContent(isReturn: true)
+            keepAddress(reader.readRest())
+        } catch {
+            content = nil
+        }
+    }
+
+    private func keepAddress(_ bytes: UnsafeRawBufferPointer) {
+        address.removeAll(keepingCapacity: true)
+        address.append(contentsOf: bytes)
+    }
+
+    /// Most octets reserved for a body before they arrive: the size in the header may be wrong.
+    private static let reserved: UInt64 = 16 << 20
+
+    @inline(__always)
+    private func receiveBody(_ payload: UnsafeRawBufferPointer) {
+        guard let expected = content?.expected, let received = content?.received else { return }
+        if received == 0 {
+            if UInt64(payload.count) == expected { return deliver(payload) }
+            content?.body.reserveCapacity(min(Int(min(expected, Self.reserved)), keptBodyBytes))
+        }
+        let room = max(0, keptBodyBytes - (content?.body.count ?? 0))
+        content?.body.append(contentsOf: UnsafeRawBufferPointer(rebasing: payload.prefix(room)))
+        content?.received += UInt64(payload.count)
+        guard let whole = content, whole.received >= expected else { return }
+        whole.body.withUnsafeBytes { deliver($0) }
+    }
+
+    @inline(__always)
+    private func deliver(_ body: UnsafeRawBufferPointer) {
+        guard let content else { return }
+        self.content = nil
+        address.withUnsafeBytes { address in
+            header.withUnsafeBytes { header in
+                let message = ClientMessage(address: address, header: header, body: body)
+                if content.isReturn {
+                    onReturn?(message)
+                } else {
+                    onDelivery?(Delivery(tag: content.tag, isRedelivered: content.isRedelivered, message: message))
+                }
+            }
+        }
+    }
+
+    private func receive(_ method: Method) {
+        switch method {
+        case .basicAck(let ack): onConfirm?(ack.deliveryTag, ack.multiple, true)
+        case .basicNack(let nack): onConfirm?(nack.deliveryTag, nack.multiple, false)
+        case .channelClose(let close):
+            wire.send(ChannelCloseOK(), on: number)
+            wire.channels[number] = nil
+            end(.refused(code: close.replyCode, text: close.replyText))
+        case .basicCancel(let cancel): onCancel?(cancel.consumerTag)
+        case .channelCloseOK:
+            wire.channels[number] = nil
+            waiting.popFirst()?(.success(method))
+            end(.disconnected)
+        default:
+            waiting.popFirst()?(.success(method))
+        }
+    }
+
+    func batchEnded() { onBatchEnd?() }
+
+    func end(_ error: ClientError) {
+        guard failure == nil else { return }
+        failure = error
+        while let reply = waiting.popFirst() { reply(.failure(error)) }
+        onEnd?(error)
+    }
+}

@@ -1,0 +1,135 @@
+package import NIOCore
+internal import NIOPosix
+package import WarrenAMQP
+internal import WarrenProxy
+
+/// A connection to a broker, for drills, load and tests: small and fast, not a general client.
+///
+/// Calls that wait for the broker are `async`. Publishing, acknowledging and the callbacks of a channel happen on the
+/// connection's event loop, so that a message costs no hop between threads.
+package final class ClientConnection: Sendable {
+    /// The loop that the callbacks run on.
+    package let eventLoop: any EventLoop
+    private let channel: any NIOCore.Channel
+    private let wire: ClientWire
+    /// The broker's properties from `connection.start`.
+    package let serverProperties: FieldTable
+
+    private init(channel: any NIOCore.Channel, wire: ClientWire, serverProperties: FieldTable) {
+        eventLoop = channel.eventLoop
+        self.channel = channel
+        self.wire = wire
+        self.serverProperties = serverProperties
+    }
+
+    /// How long connecting may take.
+    package static let connectTimeout = TimeAmount.seconds(5)
+
+    /// Connects and logs in, on an event loop of `group` or of the process. If the broker sends nothing for two
+    /// heartbeat intervals, even during the login, the connection ends and every pending call fails.
+    ///
+    /// - Throws: If the broker or the proxy cannot be reached, or refuses the connection.
+    package static func open(
+        _ uri: AMQPURI, on group: (any EventLoopGroup)? = nil, heartbeatSeconds: UInt16 = 10,
+        greeting: ClientGreeting = ClientGreeting()
+    ) async throws(ClientError) -> ClientConnection {
+        if let reason = uri.hooks?.obstacle() { throw .unreachable("\(uri): \(reason)") }
+        var current = uri
+        if let token = await uri.hooks?.token?() { current.password = token }
+        let uri = current
+        let loop = (group ?? MultiThreadedEventLoopGroup.singleton).next()
+        // Unreadable TLS files fail before anything is connected.
+        if let tls = uri.tls { _ = try tls.handler(host: uri.host, isProxied: uri.proxy != nil) }
+        let wire = ClientWire(eventLoop: loop, uri: uri, heartbeatSeconds: heartbeatSeconds, greeting: greeting)
+        do {
+            let channel = try await ClientBootstrap(group: loop)
+                .connectTimeout(connectTimeout)
+                .channelOption(.tcpOption(.tcp_nodelay), value: 1)
+                .channelOption(.maxMessagesPerRead, value: 4)
+                .channelOption(
+                    .recvAllocator,
+                    value: AdaptiveRecvByteBufferAllocator(minimum: 1024, initial: 16_384, maximum: 131_072)
+                )
+                .channelOption(.writeBufferWaterMark, value: .init(low: 262_144, high: 1_048_576))
+                .channelInitializer { channel in
+                    channel.eventLoop.makeCompletedFuture {
+                        if let proxy = uri.proxy {
+                            try ProxyTunnel(through: proxy, to: uri) {
+                                wire.end(.proxyFailed("\(uri): \(proxy.explain($0, port: uri.port))"))
+                            }.install(in: channel.pipeline.syncOperations)
+                        }
+                        if let tls = uri.tls {
+                            try channel.pipeline.syncOperations.addHandler(
+                                tls.handler(host: uri.host, isProxied: uri.proxy != nil))
+                        }
+                        try channel.pipeline.syncOperations.addHandler(wire)
+                    }
+                }
+                .connect(host: uri.proxy?.host.text ?? uri.host, port: uri.proxy?.port ?? uri.port).get()
+            let properties = try await wire.opened.get()
+            let connection = ClientConnection(channel: channel, wire: wire, serverProperties: properties)
+            if let token = uri.hooks?.token { connection.renew(uri.password, with: token) }
+            return connection
+        } catch let error as ClientError {
+            throw error
+        } catch {
+            let reason = ClientError.reason(of: error)
+            let proxyWords = uri.proxy?.explain(.unreachable(reason), port: uri.port)
+            let failure: ClientError =
+                proxyWords.map { .proxyFailed("\(uri): \($0)") } ?? .unreachable("\(uri): \(reason)")
+            // The channel never became active, so `channelInactive` does not end the wire.
+            loop.execute { wire.end(failure) }
+            throw failure
+        }
+    }
+
+    /// Sends each new token to the broker until the connection ends. RabbitMQ closes a connection whose token has expired,
+    /// and counts that as a failed delivery of every message that it holds (RabbitMQ, "OAuth 2.0": token expiration).
+    private func renew(_ first: String, with token: @escaping @Sendable () async -> String?) {
+        let renewal = Task { [wire] in
+            var sent = first
+            while true {
+                try await Task.sleep(for: .seconds(1))
+                guard let new = await token(), new != sent else { continue }
+                sent = new
+                wire.eventLoop.execute {
+                    wire.send(ConnectionUpdateSecret(newSecret: Array(new.utf8), reason: "token refresh"), on: 0)
+                }
+            }
+        }
+        channel.closeFuture.whenComplete { _ in renewal.cancel() }
+    }
+
+    /// Opens a channel.
+    /// - Throws: `ClientError` if the broker refuses the channel, or the connection has ended.
+    package func openChannel() async throws(ClientError) -> ClientChannel {
+        let channel = await onLoop { [wire] in wire.makeChannel() }
+        _ = try await channel.call(ChannelOpen())
+        return channel
+    }
+
+    /// Closes the connection; returns when it is gone.
+    package func close() async {
+        await onLoop { [wire] in wire.close() }
+        // A RabbitMQ with a memory alarm does not read publishing connections, so it may never answer.
+        let limit = eventLoop.scheduleTask(in: Self.closePatience) { [channel] in channel.close(promise: nil) }
+        // The caller wanted the close, so an error of the connection does not matter.
+        _ = try? await channel.closeFuture.get()
+        limit.cancel()
+    }
+
+    /// How long the broker may take to answer `connection.close`.
+    private static let closePatience: TimeAmount = .seconds(5)
+
+    /// Closes the socket without `connection.close`, as if the process had died.
+    package func abort() async {
+        channel.close(promise: nil)
+        _ = try? await channel.closeFuture.get()
+    }
+
+    private func onLoop<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
+        await withCheckedContinuation { continuation in
+            eventLoop.execute { continuation.resume(returning: work()) }
+        }
+    }
+}

@@ -1,0 +1,44 @@
+internal import NIOCore
+internal import NIOPosix
+
+/// Why a client could not do what it was asked.
+package enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// The URI cannot be used.
+    case badURI(String)
+    /// A certificate or a key for TLS cannot be used.
+    case badTLS(String)
+    /// The connection could not be opened, or the broker stopped answering.
+    case unreachable(String)
+    /// The proxy has opened no tunnel to the broker.
+    case proxyFailed(String)
+    /// The broker closed the channel or the connection.
+    case refused(code: UInt16, text: String)
+    /// The broker announced this cluster name, which the ``ClientGreeting`` does not accept.
+    case otherCluster(String)
+    /// The connection ended without a reason from the broker.
+    case disconnected
+    /// The broker sent something that is not AMQP 0-9-1.
+    case protocolViolation(String)
+
+    /// One sentence for a person.
+    package var description: String {
+        switch self {
+        case .badURI(let reason): "the AMQP URI cannot be used: \(reason)"
+        case .badTLS(let reason): "TLS cannot be used: \(reason)"
+        case .unreachable(let reason), .proxyFailed(let reason): "no connection: \(reason)"
+        case .refused(let code, let text): "the broker refused with \(code): \(text)"
+        case .otherCluster(let name): "the broker belongs to another cluster, \(name)"
+        case .disconnected: "the broker closed the connection"
+        case .protocolViolation(let what): "the broker sent \(what)"
+        }
+    }
+}
+
+extension ClientError {
+    /// Why connecting failed, in the operating system's words.
+    static func reason(of error: any Error) -> String {
+        guard let error = error as? NIOConnectionError else { return "\(error)" }
+        guard let cause = error.connectionErrors.first?.error else { return "the host name is not known" }
+        return (cause as? IOError).map { String(cString: strerror($0.errnoCode)) } ?? "\(cause)"
+    }
+}

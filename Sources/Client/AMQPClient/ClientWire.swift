@@ -1,0 +1,235 @@
+internal import NIOCore
+internal import WarrenAMQP
+
+/// Reads and writes the frames of a client connection. Everything happens on its event loop.
+final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
+    typealias InboundIn = ByteBuffer
+    typealias OutboundOut = ByteBuffer
+
+    let eventLoop: any EventLoop
+    private let uri: AMQPURI
+    private let greeting: ClientGreeting
+    private let openPromise: EventLoopPromise<FieldTable>
+    private var context: ChannelHandlerContext?
+    private var serverProperties = FieldTable()
+    /// The beginning of a frame whose end has not come yet.
+    private(set) var rest: ByteBuffer?
+    /// Largest frame that is accepted. It is larger than `frameMax`, because RabbitMQ does not split the headers of a
+    /// message, and they grow with each dead-lettering.
+    private static let maxFrameSize: UInt32 = 16 << 20
+    private var isFlushScheduled = false
+    private(set) var isOver = false
+    /// Seconds between heartbeats; 0 for none.
+    private let heartbeatSeconds: UInt16
+    private var watch: RepeatedTask?
+    private var heardAt = NIODeadline.now()
+    /// Last check for a silent broker.
+    private var lookedAt = NIODeadline.now()
+    private var hasSpoken = false
+    var channels: [UInt16: ClientChannel] = [:]
+    var outbound = WireWriter(capacity: 65_536)
+    private(set) var frameMax: UInt32 = 131_072
+    /// The reason in `connection.blocked`; nil while the broker accepts messages (RabbitMQ, "Blocked Connection
+    /// Notifications").
+    private(set) var blockedReason: String?
+    /// Whether the socket is read. While it is not, messages wait at the broker.
+    var isReading = true {
+        didSet {
+            guard isReading != oldValue, let context else { return }
+            // Without reading, heartbeats went unseen: restart the countdown.
+            heardAt = .now()
+            context.channel.setOption(.autoRead, value: isReading).whenFailure { [self] in end(.unreachable("\($0)")) }
+        }
+    }
+
+    init(eventLoop: any EventLoop, uri: AMQPURI, heartbeatSeconds: UInt16, greeting: ClientGreeting = ClientGreeting())
+    {
+        self.eventLoop = eventLoop
+        self.heartbeatSeconds = heartbeatSeconds
+        self.uri = uri
+        self.greeting = greeting
+        openPromise = eventLoop.makePromise()
+    }
+
+    /// Succeeds when the connection is open.
+    var opened: EventLoopFuture<FieldTable> { openPromise.futureResult }
+
+    /// A channel with the lowest number that is free.
+    func makeChannel() -> ClientChannel {
+        let number = (1...UInt16.max).first { channels[$0] == nil } ?? .max
+        let channel = ClientChannel(number: number, wire: self)
+        channels[number] = channel
+        return channel
+    }
+
+    // MARK: Out
+
+    /// False while too many bytes wait to be written to the socket.
+    var isWritable: Bool { context?.channel.isWritable ?? false }
+
+    /// Flushes after the event loop's current task, so that several frames go out at once.
+    func flushSoon() {
+        guard !isFlushScheduled else { return }
+        isFlushScheduled = true
+        eventLoop.execute { [self] in
+            isFlushScheduled = false
+            flush()
+        }
+    }
+
+    func flush() {
+        guard let context, outbound.count > 0 else { return }
+        var buffer = context.channel.allocator.buffer(capacity: outbound.count)
+        buffer.writeBytes(outbound.bytes)
+        outbound.reset()
+        hasSpoken = true
+        context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
+    }
+
+    func send(_ method: some MethodPayload, on channel: UInt16) {
+        outbound.writeMethodFrame(method, channel: channel)
+        flushSoon()
+    }
+
+    func close() { send(ConnectionClose(replyCode: 200, replyText: "bye"), on: 0) }
+
+    // MARK: In
+
+    func channelActive(context: ChannelHandlerContext) {
+        self.context = context
+        ProtocolHeader.bytes.withUnsafeBytes { outbound.write($0) }
+        flush()
+        watchHeartbeats()
+    }
+
+    /// Sends a heartbeat if nothing else was sent. Ends the connection if nothing was received for two intervals (AMQP
+    /// 0-9-1 §4.2.7): a frozen broker's sockets stay open.
+    private func watchHeartbeats() {
+        guard heartbeatSeconds > 0 else { return }
+        heardAt = .now()
+        lookedAt = heardAt
+        let half = TimeAmount.milliseconds(Int64(heartbeatSeconds) * 500)
+        watch = eventLoop.scheduleRepeatedTask(initialDelay: half, delay: half) { [self] _ in
+            let now = NIODeadline.now()
+            // If this event loop itself was stalled, received bytes may still be unread.
+            if now - lookedAt > half * 2 || !isReading { heardAt = now }
+            lookedAt = now
+            if now - heardAt > half * 4 { return end(.unreachable("\(uri): nothing is heard of it")) }
+            if !hasSpoken {
+                outbound.writeHeartbeat()
+                flush()
+            }
+            hasSpoken = false
+        }
+    }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        if heartbeatSeconds > 0 { heardAt = .now() }
+        var bytes = unwrapInboundIn(data)
+        if var kept = rest {
+            rest = nil
+            // Otherwise the buffer keeps all that was ever received, because reads seldom end with a frame.
+            kept.discardReadBytes()
+            kept.writeBuffer(&bytes)
+            bytes = kept
+        }
+        var failure: ClientError?
+        let used = bytes.withUnsafeReadableBytes { received -> Int in
+            var used = 0
+            while used < received.count {
+                do throws(FrameError) {
+                    let behind = UnsafeRawBufferPointer(rebasing: received[used...])
+                    guard let frame = try FrameParser.next(behind, maxFrameSize: Self.maxFrameSize) else { break }
+                    receive(frame)
+                    used += frame.byteCount
+                } catch {
+                    failure = .protocolViolation("something that is not a frame")
+                    return received.count
+                }
+            }
+            return used
+        }
+        if let failure { return end(failure) }
+        bytes.moveReaderIndex(forwardBy: used)
+        if bytes.readableBytes > 0 { rest = bytes }
+    }
+
+    func channelReadComplete(context: ChannelHandlerContext) {
+        for channel in channels.values { channel.batchEnded() }
+        flush()
+    }
+
+    func channelWritabilityChanged(context: ChannelHandlerContext) {
+        guard context.channel.isWritable else { return }
+        for channel in channels.values { channel.onWritable?() }
+        flush()
+    }
+
+    func channelInactive(context: ChannelHandlerContext) { end(.disconnected) }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        end(ClientError(tls: error) ?? .unreachable("\(error)"))
+    }
+
+    private func receive(_ frame: ParsedFrame) {
+        if frame.channel != 0 {
+            channels[frame.channel]?.receive(frame)
+            return
+        }
+        guard frame.type == .method else { return }
+        guard let method = try? Method.decode(frame.payload) else {
+            return end(.protocolViolation("a method that cannot be read"))
+        }
+        switch method {
+        case .connectionStart(let start):
+            serverProperties = start.serverProperties
+            if let cluster = serverProperties["cluster_name"]?.text, !greeting.acceptsCluster(cluster) {
+                return end(.otherCluster(cluster))
+            }
+            let capabilities: FieldTable = [
+                "authentication_failure_close": .boolean(true), "consumer_cancel_notify": .boolean(true),
+                "publisher_confirms": .boolean(true), "basic.nack": .boolean(true),
+                "connection.blocked": .boolean(true),
+            ]
+            var properties: FieldTable = ["product": .string("Warren"), "capabilities": .table(capabilities)]
+            if let name = greeting.connectionName { properties["connection_name"] = .string(name) }
+            send(
+                ConnectionStartOK(
+                    clientProperties: properties,
+                    mechanism: uri.hasExternalLogin ? "EXTERNAL" : "PLAIN",
+                    response: uri.hasExternalLogin
+                        ? [] : [0] + Array(uri.user.utf8) + [0] + Array(uri.password.utf8), locale: "en_US"),
+                on: 0)
+        case .connectionTune(let tune):
+            if tune.frameMax != 0 { frameMax = min(frameMax, tune.frameMax) }
+            // AMQP 0-9-1 §4.2.3: no peer may ask for less (frame-min-size).
+            guard frameMax >= 4096 else { return end(.unreachable("\(uri): it asks for frames of \(frameMax) bytes")) }
+            send(ConnectionTuneOK(channelMax: tune.channelMax, frameMax: frameMax, heartbeat: heartbeatSeconds), on: 0)
+            send(ConnectionOpen(virtualHost: uri.virtualHost), on: 0)
+        case .connectionOpenOK:
+            openPromise.succeed(serverProperties)
+        case .connectionBlocked(let blocked): blockedReason = blocked.reason
+        case .connectionUnblocked: blockedReason = nil
+        case .connectionClose(let close):
+            send(ConnectionCloseOK(), on: 0)
+            flush()
+            end(.refused(code: close.replyCode, text: close.replyText))
+        case .connectionCloseOK:
+            end(.disconnected)
+        default:
+            break
+        }
+    }
+
+    /// Fails every pending call and closes the socket.
+    func end(_ error: ClientError) {
+        guard !isOver else { return }
+        isOver = true
+        watch?.cancel()
+        openPromise.fail(error)
+        for channel in channels.values { channel.end(error) }
+        channels.removeAll()
+        context?.close(promise: nil)
+        context = nil
+    }
+}

@@ -1,0 +1,37 @@
+/// A delivery that outlives the callback it was given to.
+package struct KeptDelivery: Sendable {
+    /// Number of the delivery on its channel.
+    package let tag: UInt64
+    private let isRedelivered: Bool
+    private let address: [UInt8]
+    private let header: [UInt8]
+    private let body: [UInt8]
+
+    /// Copies a delivery.
+    package init(_ delivery: ClientChannel.Delivery) {
+        tag = delivery.tag
+        isRedelivered = delivery.isRedelivered
+        address = Array(delivery.message.address)
+        header = Array(delivery.message.header)
+        body = Array(delivery.message.body)
+    }
+
+    /// A delivery made from a saved or listed message. `header` is the payload of a content header. The exchange and the
+    /// routing key are cut to 255 bytes each.
+    package init(tag: UInt64, exchange: String, routingKey: [UInt8], header: [UInt8], body: [UInt8]) {
+        (self.tag, isRedelivered, self.header, self.body) = (tag, false, header, body)
+        address = [Array(exchange.utf8), routingKey].flatMap { [UInt8(clamping: $0.count)] + $0.prefix(255) }
+    }
+
+    /// Passes the delivery to `taker`; its bytes are valid during the call.
+    package func give(to taker: (ClientChannel.Delivery) -> Void) {
+        address.withUnsafeBytes { address in
+            header.withUnsafeBytes { header in
+                body.withUnsafeBytes { body in
+                    let message = ClientMessage(address: address, header: header, body: body)
+                    taker(ClientChannel.Delivery(tag: tag, isRedelivered: isRedelivered, message: message))
+                }
+            }
+        }
+    }
+}

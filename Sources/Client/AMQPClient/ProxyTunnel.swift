@@ -1,0 +1,96 @@
+internal import NIOCore
+internal import NIOHTTP1
+internal import NIOSOCKS
+internal import WarrenProxy
+
+/// Asks a proxy for a tunnel to a broker. The handlers behind this one become active only when the tunnel is open.
+final class ProxyTunnel: ChannelInboundHandler, RemovableChannelHandler {
+    typealias InboundIn = HTTPClientResponsePart
+    typealias OutboundOut = HTTPClientRequestPart
+
+    /// The proxy first resolves the broker's name, and then connects.
+    private static let timeout = ClientConnection.connectTimeout * 2
+
+    private let proxy: ProxyServer
+    private let host: HostName
+    private let port: Int
+    /// Nil after the first failure.
+    private var onFailure: ((ProxyServer.Failure) -> Void)?
+    private var timer: Scheduled<Void>?
+    /// The handlers that speak the proxy's protocol.
+    private var helpers: [any RemovableChannelHandler] = []
+
+    init(through proxy: ProxyServer, to uri: AMQPURI, onFailure: @escaping (ProxyServer.Failure) -> Void) {
+        self.proxy = proxy
+        self.onFailure = onFailure
+        host = HostName(uri.host)
+        port = uri.port
+    }
+
+    /// Call this before any other handler is added, and before the channel connects.
+    func install(in pipeline: ChannelPipeline.SynchronousOperations) throws {
+        switch proxy.kind {
+        case .http: helpers = [HTTPRequestEncoder(), ByteToMessageHandler(HTTPResponseDecoder())]
+        case .socks5:
+            let address = try? SocketAddress(ipAddress: host.text, port: port)
+            helpers = [
+                SOCKSClientHandler(targetAddress: address.map { .address($0) } ?? .domain(host.text, port: port))
+            ]
+        }
+        for helper in helpers { try pipeline.addHandler(helper) }
+        try pipeline.addHandler(self)
+    }
+
+    func channelActive(context: ChannelHandlerContext) {
+        timer = context.eventLoop.assumeIsolated().scheduleTask(in: Self.timeout) { self.fail(.silent, context) }
+        guard proxy.kind == .http else { return }
+        let target = host.authority(port: port)
+        var head = HTTPRequestHead(version: .http1_1, method: .CONNECT, uri: target, headers: ["Host": target])
+        if let login = proxy.login { head.headers.add(name: "Proxy-Authorization", value: "Basic " + login) }
+        context.write(Self.wrapOutboundOut(.head(head)), promise: nil)
+        context.writeAndFlush(Self.wrapOutboundOut(.end(nil)), promise: nil)
+    }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        // In AMQP and in TLS the client speaks first, so no bytes may follow the SOCKS reply.
+        guard proxy.kind == .http else { return fail(.notUnderstood, context) }
+        switch Self.unwrapInboundIn(data) {
+        case .head(let head) where !(200..<300).contains(head.status.code):
+            fail(.status(Int(head.status.code)), context)
+        case .head, .body: break
+        case .end: open(context)
+        }
+    }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if event is SOCKSProxyEstablishedEvent { open(context) }
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        switch error {
+        case let error as SOCKSError.ConnectionFailed: fail(.socksReply(error.reply.value), context)
+        case is SOCKSError.InvalidAuthenticationSelection: fail(.socksLogin, context)
+        case is IOError: fail(.closed, context)
+        default: fail(.notUnderstood, context)
+        }
+    }
+
+    func channelInactive(context: ChannelHandlerContext) { fail(.closed, context) }
+
+    private func open(_ context: ChannelHandlerContext) {
+        let pipeline = context.pipeline.syncOperations
+        let removals = helpers.map { pipeline.removeHandler($0) }
+        EventLoopFuture.andAllComplete(removals, on: context.eventLoop).assumeIsolated().whenComplete { _ in
+            guard self.onFailure != nil, context.channel.isActive else { return }
+            self.timer?.cancel()
+            context.fireChannelActive()
+            pipeline.removeHandler(context: context, promise: nil)
+        }
+    }
+
+    private func fail(_ failure: ProxyServer.Failure, _ context: ChannelHandlerContext) {
+        timer?.cancel()
+        onFailure.take()?(failure)
+        context.close(promise: nil)
+    }
+}

@@ -1,0 +1,67 @@
+package import WarrenAMQP
+
+/// The parts of a publish that are the same for each message, encoded once: publishing only copies bytes.
+package struct PublishTemplate: Sendable {
+    private let method: [UInt8]
+    /// The content header's payload; the body size is written for each message.
+    private let header: [UInt8]
+    private static let bodySizeOffset = 4
+
+    /// Messages to an exchange with a routing key and these properties.
+    package init(
+        exchange: String = "", routingKey: String, mandatory: Bool = false,
+        properties: BasicProperties = BasicProperties()
+    ) {
+        var writer = WireWriter()
+        BasicPublish(exchange: exchange, routingKey: routingKey, mandatory: mandatory).encode(into: &writer)
+        method = Array(writer.bytes)
+        writer.reset()
+        ContentHeader(bodySize: 0, properties: properties).encode(into: &writer)
+        header = Array(writer.bytes)
+    }
+
+    /// Mandatory messages with properties of their own, and a routing key of at most 255 bytes that need not be UTF-8.
+    package init(exchange: String, key: [UInt8]) {
+        let template = PublishTemplate(exchange: exchange, routingKey: "", mandatory: true)
+        // The method ends with the empty key and the flags.
+        method =
+            template.method.dropLast(2) + [UInt8(clamping: key.count)] + key.prefix(255) + template.method.suffix(1)
+        header = template.header
+    }
+
+    @inline(__always)
+    func write(
+        _ body: UnsafeRawBufferPointer, channel: UInt16, frameMax: UInt32, into writer: inout WireWriter
+    ) {
+        header.withUnsafeBytes { header in
+            let properties = UnsafeRawBufferPointer(rebasing: header[(Self.bodySizeOffset + 8)...])
+            write(body, properties: properties, channel: channel, frameMax: frameMax, into: &writer)
+        }
+    }
+
+    @inline(__always)
+    func write(
+        _ body: UnsafeRawBufferPointer, properties: UnsafeRawBufferPointer, channel: UInt16, frameMax: UInt32,
+        into writer: inout WireWriter
+    ) {
+        method.withUnsafeBytes { method in
+            writer.writeFrame(.method, channel: channel) { $0.write(method) }
+        }
+        header.withUnsafeBytes { header in
+            writer.writeFrame(.header, channel: channel) { writer in
+                writer.write(UnsafeRawBufferPointer(rebasing: header[..<Self.bodySizeOffset]))
+                writer.write(UInt64(body.count))
+                writer.write(properties)
+            }
+        }
+        let largest = Int(frameMax) - FrameHeader.overhead
+        var offset = 0
+        while offset < body.count {
+            let end = min(offset + largest, body.count)
+            writer.writeFrame(.body, channel: channel) {
+                $0.write(UnsafeRawBufferPointer(rebasing: body[offset..<end]))
+            }
+            offset = end
+        }
+    }
+}

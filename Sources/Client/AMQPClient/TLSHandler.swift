@@ -1,0 +1,75 @@
+internal import NIOCore
+internal import NIOSSL
+internal import WarrenProxy
+
+extension AMQPURI.TLS {
+    /// The handler that encrypts a connection to this host. Throws `ClientError.badTLS` with the file that cannot be
+    /// used.
+    func handler(host: String, isProxied: Bool) throws(ClientError) -> NIOSSLClientHandler {
+        var configuration = TLSConfiguration.makeClientConfiguration()
+        if isProxied { configuration.certificateVerification = .noHostnameVerification }
+        if !verifies { configuration.certificateVerification = .none }
+        if let authorities {
+            configuration.trustRoots = .certificates(try certificates(in: authorities, "cacertfile"))
+        }
+        if let certificate {
+            configuration.certificateChain = try certificates(in: certificate, "certfile").map { .certificate($0) }
+        }
+        if let key {
+            configuration.privateKey = .privateKey(
+                try read(key, "keyfile") { try NIOSSLPrivateKey(file: key, format: .pem) })
+        }
+        let name = serverName ?? host
+        do {
+            let context = try NIOSSLContext(configuration: configuration)
+            // The server name indication must not be an address (RFC 6066 §3); the certificate must still contain it.
+            let indication = HostName(name).isAddress ? nil : name
+            guard isProxied, verifies else {
+                return try NIOSSLClientHandler(context: context, serverHostname: indication)
+            }
+            return try NIOSSLClientHandler._makeSSLClientHandler(context: context, serverHostname: indication) {
+                certificate, channel in
+                let entries = certificate._subjectAlternativeNames()
+                let isCertified = HostName(name).isCertified(
+                    byNames: entries.filter { $0.nameType == .dnsName }.map { Array($0.contents) },
+                    addresses: entries.filter { $0.nameType == .ipAddress }.map { Array($0.contents) })
+                return isCertified
+                    ? channel.eventLoop.makeSucceededVoidFuture()
+                    : channel.eventLoop.makeFailedFuture(NIOSSLExtraError.failedToValidateHostname)
+            }
+        } catch {
+            throw .badTLS("certfile and keyfile do not go together, or '\(name)' is no host name: \(error)")
+        }
+    }
+
+    private func certificates(in file: String, _ what: String) throws(ClientError) -> [NIOSSLCertificate] {
+        let found = try read(file, what) { try NIOSSLCertificate.fromPEMFile(file) }
+        guard !found.isEmpty else { throw .badTLS("\(what) \(file) holds no certificate") }
+        return found
+    }
+
+    private func read<Value>(_ file: String, _ what: String, _ work: () throws -> Value) throws(ClientError) -> Value {
+        do { return try work() } catch { throw .badTLS("\(what) \(file) cannot be read as PEM: \(error)") }
+    }
+}
+
+extension ClientError {
+    /// Explains a TLS error; nil for any other error.
+    init?(tls error: any Error) {
+        switch error {
+        case let error as NIOSSLError:
+            switch error {
+            case .handshakeFailed(let reason):
+                let text = "\(reason)"
+                self = .unreachable(
+                    text.contains("CERTIFICATE_VERIFY_FAILED")
+                        ? "no authority that is known signed the broker's certificate; name its authority with cacertfile"
+                        : "there is no TLS: \(text)")
+            case .uncleanShutdown: self = .disconnected
+            default: self = .unreachable("TLS: \(error)")
+            }
+        case is NIOSSLExtraError: self = .unreachable("the broker's certificate is for another host: \(error)")
+        default: return nil
+        }
+    }
+}

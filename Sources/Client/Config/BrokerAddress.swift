@@ -1,0 +1,123 @@
+import Foundation
+import WarrenProxy
+
+/// The address of a management API as the user types it: a whole URL, or a host with or without a port.
+package struct BrokerAddress: Hashable, Sendable {
+    /// Why a text is no address, and what to write instead. Never contains a login.
+    package struct Invalid: Error, Hashable, CustomStringConvertible {
+        package let description: String
+    }
+
+    /// The URLs that the address may mean, the likeliest first; never empty. A whole URL means only itself.
+    package let urls: [String]
+    /// The host, and the port if the user has named one. Safe to show.
+    package let name: String
+    /// Whether the user has written the scheme.
+    package let isWhole: Bool
+    /// Whether ``urls`` lacks plain HTTP, because the password would cross the network.
+    package let lacksPlainHTTP: Bool
+}
+
+extension BrokerAddress {
+
+    /// RabbitMQ's ports (https://www.rabbitmq.com/docs/networking#ports).
+    private static let (httpPort, httpsPort, amqpPorts) = (15672, 15671, [5672, 5671])
+
+    /// Whether a word of the command line is meant as an address. Any other word is a subcommand.
+    package static func isMeant(by word: String) -> Bool {
+        word.lowercased() == "localhost" || word.contains(where: ".:/@[".contains)
+    }
+
+    /// Takes a URL that the caller has already checked, such as the URL of a context.
+    package init(url: String) {
+        let parts = URLComponents(string: url)
+        name = (parts?.encodedHost ?? "") + (parts?.port.map { ":\($0)" } ?? "")
+        (urls, isWhole, lacksPlainHTTP) = ([url], true, false)
+    }
+
+    /// Without a scheme, this machine is asked over HTTP first. Another machine is asked over HTTPS, and over HTTP only
+    /// if `allowsInsecure`.
+    ///
+    /// - Throws: If the text is no address of a management API.
+    package init(_ text: String, allowsInsecure: Bool) throws(Invalid) {
+        let pieces = text.split(separator: "://", maxSplits: 1, omittingEmptySubsequences: false)
+        let (scheme, rest) = (pieces.count == 2 ? pieces[0].lowercased() : nil, pieces.last ?? "")
+        if scheme == "amqp" || scheme == "amqps" {
+            let host = Self.withoutLogin(rest).prefix { !"/?#".contains($0) }.replacing(/:[0-9]*$/, with: "")
+            throw Invalid(
+                description: "this is an AMQP address, and Warren needs the management API; "
+                    + "try \(host):\(scheme == "amqp" ? Self.httpPort : Self.httpsPort)")
+        }
+        guard scheme == nil || scheme == "http" || scheme == "https" else {
+            throw Invalid(description: "a management address begins with https:// or http://, or with its host")
+        }
+        let authority = rest.prefix { !"/?#".contains($0) }
+        guard scheme == nil else {
+            guard !rest.dropFirst(authority.count).contains("@") else {
+                throw Invalid(description: "the login in this URL cannot be read; leave it out, and use --user")
+            }
+            _ = try Self.split(Self.withoutLogin(authority))
+            self.init(url: text)
+            return
+        }
+        guard !text.contains("@") else {
+            throw Invalid(
+                description: "an address has no login; name the user with --user, and Warren asks for the password")
+        }
+        let (host, port) = try Self.split(authority)
+        guard text.dropFirst(authority.count).allSatisfy({ $0 == "/" }) else {
+            throw Invalid(
+                description:
+                    "a path needs a whole URL, such as https://\(authority)/rabbitmq; otherwise write only \(authority)"
+            )
+        }
+        if let port, Self.amqpPorts.contains(port) {
+            throw Invalid(
+                description:
+                    "\(port) is the AMQP port, and Warren needs the management port; try \(host):\(port + 10000)")
+        }
+        let plain = ["http://\(host):\(port ?? Self.httpPort)"]
+        let encrypted = (port.map { [$0] } ?? [Self.httpsPort, 443]).map { "https://\(host):\($0)" }
+        let isLoopback = HostName(host).isLoopback
+        self.init(
+            urls: isLoopback ? plain + encrypted.prefix(1) : encrypted + (allowsInsecure ? plain : []),
+            name: String(authority), isWhole: false, lacksPlainHTTP: !isLoopback && !allowsInsecure)
+    }
+
+    /// Whether the address is an `http` URL of another machine.
+    package var showsPassword: Bool {
+        guard isWhole, let parts = URLComponents(string: urls[0]) else { return false }
+        return parts.scheme?.lowercased() == "http" && !HostName(parts.host ?? "").isLoopback
+    }
+
+    /// The URL of this node, given the URL at which another node of the cluster has answered.
+    package func url(like other: String) -> String {
+        let known = URLComponents(string: other)
+        let alike = urls.filter { URLComponents(string: $0)?.scheme == known?.scheme }
+        return alike.first { URLComponents(string: $0)?.port == known?.port } ?? alike.first ?? urls[0]
+    }
+
+    private static func withoutLogin(_ text: Substring) -> Substring {
+        text.lastIndex(of: "@").map { text[text.index(after: $0)...] } ?? text
+    }
+
+    /// The host, an IPv6 address with its brackets, and the port (RFC 3986 §3.2).
+    private static func split(_ authority: Substring) throws(Invalid) -> (host: Substring, port: Int?) {
+        var host = authority.prefix { $0 != ":" }
+        if authority.hasPrefix("[") || authority.count(where: { $0 == ":" }) > 1 {
+            host = authority.firstIndex(of: "]").map { authority[...$0] } ?? ""
+            var octets = in6_addr()
+            guard host.hasPrefix("["), inet_pton(AF_INET6, String(host.dropFirst().dropLast()), &octets) == 1 else {
+                throw Invalid(description: "write HOST:PORT, and an IPv6 address in brackets, such as [::1]:15672")
+            }
+        } else if host.isEmpty || !host.allSatisfy({ $0.isLetter || $0.isNumber || ".-_".contains($0) }) {
+            throw Invalid(description: "the host is missing or has a wrong character; write one such as mq.example")
+        }
+        let rest = authority.dropFirst(host.count)
+        guard !rest.isEmpty else { return (host, nil) }
+        guard rest.hasPrefix(":"), rest.dropFirst().allSatisfy(\.isNumber), let port = Int(rest.dropFirst()),
+            (1...65535).contains(port)
+        else { throw Invalid(description: "the port must be a number from 1 to 65535, such as \(host):\(httpPort)") }
+        return (host, port)
+    }
+}

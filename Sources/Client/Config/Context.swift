@@ -1,0 +1,91 @@
+package import WarrenProxy
+
+/// A named broker from the configuration file: its addresses, its user and its limits.
+package struct Context: Hashable, Sendable {
+    /// The name for `--context` and `:unlock`.
+    package var name: String
+    /// Management URLs of the nodes, without user and password; never empty.
+    package var urls: [String]
+    /// AMQP URLs of the nodes, without user and password; if empty, the listeners that the broker reports are used.
+    package var amqpURLs: [String] = []
+    /// URLs of the Prometheus endpoints of the nodes, or only "off"; if empty, the broker's listeners are used.
+    package var metricsURLs: [String] = []
+    /// The user's name; `nil` leaves the choice to the environment.
+    package var user: String?
+    /// Where the password comes from; `nil` leaves the choice to the environment.
+    package var password: PasswordSource?
+    /// Where a token comes from, which replaces user and password.
+    package var token: PasswordSource?
+    /// The PEM file of the authorities that sign the broker's certificate; `nil` for those of the system.
+    package var authorities: String?
+    /// The PEM file of a certificate to show to the broker.
+    package var certificate: String?
+    /// The PEM file of that certificate's private key.
+    package var key: String?
+    /// The colour that marks the name.
+    package var color: ContextColor?
+    /// The vhost to list first; `nil` means all.
+    package var vhost: String?
+    /// Whether every change of the broker is refused.
+    package var isReadOnly: Bool
+    /// Whether the context opens locked; `nil` locks a broker on another machine.
+    package var isLocked: Bool?
+    /// Whether the password may go over plain HTTP to another machine.
+    package var isInsecure: Bool
+    /// The theme to open with, a name or a path.
+    package var theme: String?
+    /// How often to refresh.
+    package var refresh: Duration?
+    package static let patiences = 2.0...300
+    /// Seconds for which a consumer may hold a message before that is a problem.
+    package var patience: Double?
+    /// The names of the queues that are meant to lose messages; `*` stands for any text.
+    package var lossyQueues: [String] = []
+    /// Whether Warren may write messages to the disk by itself: safety copies, and the copy of a purge.
+    package var allowsCopies = true
+    /// Which proxy the connections take.
+    package var proxies = ProxyRules.environment
+    /// The command that opens the ``Tunnel``: program and arguments, or a single text for a shell; empty for none.
+    package var tunnelCommand: [String] = []
+    /// The variables with the passwords and tokens of all contexts. The tunnel's command does not get them.
+    var secretVariables = Notify().secretVariables
+
+}
+
+/// The colour that marks a context. The theme decides the shade.
+package enum ContextColor: String, CaseIterable, Sendable {
+    case red, yellow, green, blue
+}
+
+/// Where a password or a token comes from.
+package enum PasswordSource: Hashable, Sendable {
+    /// The first line of a file, by its absolute path.
+    case file(String)
+    /// The first line that a command prints: program and arguments, or a single text for a shell.
+    case command([String])
+    /// A variable of the environment, by its name.
+    case environment(String)
+    /// The password itself, from a file of mode 0600.
+    case plain(String)
+}
+
+extension PasswordSource: CustomStringConvertible, CustomDebugStringConvertible, CustomReflectable {
+    /// The source; a plain password is hidden.
+    package var description: String { words(.password) }
+
+    /// The source in the words of the configuration.
+    func words(_ secret: Secret) -> String {
+        switch self {
+        case .file(let path): "\(secret.rawValue)_file \(path)"
+        // A line for a shell may contain a secret among its arguments.
+        case .command(let words): "\(secret.rawValue)_command \(words.first?.prefix { !$0.isWhitespace } ?? "")"
+        case .environment(let name): "\(secret.rawValue)_env \(name)"
+        case .plain: "\(secret.rawValue) ***"
+        }
+    }
+
+    /// The source; a plain password is hidden.
+    package var debugDescription: String { description }
+    /// The source, so that `dump` shows no password either.
+    package var customMirror: Mirror { Mirror(self, children: ["source": description]) }
+}

@@ -1,0 +1,310 @@
+import Foundation
+import WarrenProxy
+import Yams
+
+/// The named brokers from the user's YAML file:
+///
+/// ```yaml
+/// contexts:
+///   production:
+///     urls: [https://mq-a.example, https://mq-b.example]   # or url: with one
+///     amqp: amqps://mq-a.example?cacertfile=/etc/mq/ca.pem   # default: the listeners that the broker reports
+///     metrics: [http://mq-a.example:15692, http://mq-b.example:15692]   # or off; default: the listeners too
+///     user: ops
+///     password_command: [pass, show, mq]     # or password_file:, password_env:, and with mode 0600 password:
+///     # or instead of both token_command:, token_file: or token_env:
+///     cacertfile: ca.pem  # default: the authorities of the system
+///     certfile: ops.pem   # with keyfile:, a certificate to show to the broker
+///     keyfile: ops.key
+///     proxy: socks5h://localhost:1080   # or http://…, or none; default: HTTPS_PROXY and its relatives
+///     tunnel_command: ssh -N -D 1080 mq.example   # opens the port of the proxy, or else that of the address
+///     color: red          # or yellow, green, blue
+///     vhost: orders
+///     read_only: false
+///     locked: true        # default: locked unless the broker is on this machine
+///     insecure: false     # true sends the password over plain HTTP to another machine
+///     theme: high-contrast
+///     refresh: 5          # seconds
+///     patience: 60        # seconds for which a consumer may hold a message before that is a problem
+///     lossy_queues: [prices, "metrics.*"]   # their dropped, expired and refused messages are muted
+///     copies: false       # default: true, which allows safety copies of messages and the copy of a purge
+/// ```
+///
+/// Beside `contexts` there may be `notify` (``Notify``). Only the address is required.
+/// An unknown field is an error that names the line and the field.
+package struct ContextFile: Sendable {
+    /// The contexts in the order of the file.
+    package let contexts: [Context]
+    /// How to tell of a problem that appears.
+    package var notify = Notify()
+    /// The file, for errors.
+    package let file: String
+
+    /// The board polls all contexts at once, each with its own connections.
+    private static let maxContexts = 200
+
+    private static let fields = [
+        "url", "urls", "amqp", "user", "password", "password_file", "password_command", "password_env", "vhost",
+        "token_file", "token_command", "token_env", "cacertfile", "certfile", "keyfile", "color",
+        "metrics", "read_only", "locked", "insecure", "theme", "refresh", "lossy_queues", "proxy", "tunnel_command",
+        "copies", "patience",
+    ]
+
+    /// The user's contexts: those of a file, by default of `$XDG_CONFIG_HOME/warren/config.yaml`; none if that default
+    /// file does not exist.
+    ///
+    /// - Throws: If the file cannot be read, or has a wrong or unknown field.
+    package static func load(path: String?, environment: [String: String]) throws(FileError) -> ContextFile {
+        guard let file = path.map({ URL(filePath: $0) }) ?? YAMLFile.folder(environment)?.appending(path: "config.yaml")
+        else { return ContextFile(contexts: [], file: "config.yaml") }
+        let place = file.path(percentEncoded: false)
+        if path == nil, !FileManager.default.fileExists(atPath: place) {
+            return ContextFile(contexts: [], file: place)
+        }
+        let text = try YAMLFile.text(of: file)
+        // If the mode is unknown, treat the file as readable by others.
+        let mode = try? FileManager.default.attributesOfItem(atPath: place)[.posixPermissions] as? Int
+        return try parse(text, file: file, mode: mode ?? 0o777, home: environment["HOME"])
+    }
+
+    /// The contexts in a text. `mode` is the mode of the file. `home` replaces `~/` in a path;
+    /// other relative paths begin at the file's folder.
+    static func parse(_ text: String, file: URL, mode: Int, home: String?) throws(FileError) -> ContextFile {
+        let yaml = try YAMLFile(text, name: file.path(percentEncoded: false))
+        guard let root = yaml.root else { return ContextFile(contexts: [], file: yaml.name) }
+        let sections = try yaml.fields(of: root, at: nil, allowed: ["contexts", "notify"])
+        var notify = Notify()
+        if let node = sections["notify"] { notify = try Notify(node, in: yaml) }
+        guard let list = sections["contexts"], list.scalar?.string != "" else {
+            return ContextFile(contexts: [], notify: notify, file: yaml.name)
+        }
+        var contexts: [Context] = []
+        for field in try yaml.fields(of: list, at: "contexts", expected: "names of contexts") {
+            let isPlain = !field.name.contains { $0.isWhitespace || !$0.unicodeScalars.allSatisfy(\.isPrintable) }
+            guard !field.name.isEmpty, isPlain else {
+                throw yaml.error(field.key, "contexts", "a name without spaces is expected")
+            }
+            let reader = ContextReader(
+                yaml: yaml, path: "contexts." + field.name,
+                given: try yaml.fields(of: field.value, at: "contexts." + field.name, allowed: fields),
+                home: home, folder: file.deletingLastPathComponent())
+            contexts.append(try reader.context(named: field.name, node: field.key, mode: mode))
+        }
+        guard contexts.count <= maxContexts else {
+            throw yaml.error(list, "contexts", "at most \(maxContexts) contexts are possible")
+        }
+        for case .environment(let name)? in contexts.flatMap({ [$0.password, $0.token] }) {
+            notify.secretVariables.insert(name)
+        }
+        for place in contexts.indices { contexts[place].secretVariables = notify.secretVariables }
+        return ContextFile(contexts: contexts, notify: notify, file: yaml.name)
+    }
+
+    /// - Throws: If no context has this name. The error lists the known names.
+    package func context(named name: String) throws(FileError) -> Context {
+        if let context = contexts.first(where: { $0.name == name }) { return context }
+        let names = contexts.map(\.name).joined(separator: ", ")
+        throw FileError(
+            file: file,
+            reason: "there is no context '\(name)'"
+                + (names.isEmpty ? "; the file has no contexts" : "; there are \(names)"))
+    }
+}
+
+extension Unicode.Scalar {
+    fileprivate var isPrintable: Bool {
+        switch properties.generalCategory {
+        case .control, .format, .lineSeparator, .paragraphSeparator, .unassigned: false
+        default: true
+        }
+    }
+}
+
+/// Reads the fields of one context.
+private struct ContextReader {
+    let yaml: YAMLFile
+    let path: String
+    let given: [String: Node]
+    let home: String?
+    let folder: URL
+
+    private static let secretFields = [
+        "password", "password_file", "password_command", "password_env", "token_file", "token_command", "token_env",
+    ]
+
+    func context(named name: String, node: Node, mode: Int) throws(FileError) -> Context {
+        try checkLogin()
+        let context = Context(
+            name: name, urls: try urls(node), amqpURLs: try amqpURLs(), metricsURLs: try metricsURLs(),
+            user: try text("user"),
+            password: try source(.password, mode: mode), token: try source(.token, mode: mode),
+            authorities: try file("cacertfile"), certificate: try file("certfile"), key: try file("keyfile"),
+            color: try color(), vhost: try text("vhost"),
+            isReadOnly: try yaml.flag(given["read_only"], at: path + ".read_only"),
+            isLocked: given["locked"] == nil ? nil : try yaml.flag(given["locked"], at: path + ".locked"),
+            isInsecure: try yaml.flag(given["insecure"], at: path + ".insecure"), theme: try text("theme"),
+            refresh: try refresh(), patience: try patience(), lossyQueues: try lossyQueues(),
+            allowsCopies: given["copies"] == nil ? true : try yaml.flag(given["copies"], at: path + ".copies"),
+            proxies: try proxies(mode: mode),
+            tunnelCommand: try command("tunnel_command", example: "[ssh, -N, -L, '15673:localhost:15672', mq.example]")
+                ?? [])
+        if let node = given["tunnel_command"], context.tunnelPorts.awaited.isEmpty {
+            throw yaml.error(
+                node, path + ".tunnel_command",
+                "with a tunnel the address must be the tunnel's port on this machine, such as http://localhost:15673")
+        }
+        return context
+    }
+
+    private func command(_ field: String, example: String) throws(FileError) -> [String]? {
+        guard let node = given[field] else { return nil }
+        guard let words = yaml.texts(of: node), !words.isEmpty else {
+            throw yaml.error(node, "\(path).\(field)", "a command is expected, such as \(example)")
+        }
+        return words.map(\.text)
+    }
+
+    private func text(_ field: String) throws(FileError) -> String? {
+        guard let node = given[field] else { return nil }
+        guard let text = node.scalar?.string, !text.isEmpty else {
+            throw yaml.error(node, "\(path).\(field)", "a text is expected")
+        }
+        return text
+    }
+
+    /// The absolute path of a file.
+    private func file(_ field: String) throws(FileError) -> String? {
+        guard let text = try text(field) else { return nil }
+        if text.hasPrefix("~/"), let home { return home + text.dropFirst() }
+        return URL(filePath: text, relativeTo: folder).path(percentEncoded: false)
+    }
+
+    private func color() throws(FileError) -> ContextColor? {
+        guard let node = given["color"] else { return nil }
+        guard let color = (node.scalar?.string).flatMap(ContextColor.init) else {
+            let names = ContextColor.allCases.map(\.rawValue).joined(separator: ", ")
+            throw yaml.error(node, path + ".color", "use one of \(names)")
+        }
+        return color
+    }
+
+    /// Refuses fields that contradict each other.
+    private func checkLogin() throws(FileError) {
+        let named = Self.secretFields.filter { given[$0] != nil }
+        if named.count > 1, let node = given[named[0]] {
+            throw yaml.error(node, "\(path).\(named[0])", "only one of \(named.joined(separator: ", ")) is possible")
+        }
+        if named.first?.hasPrefix("token") == true, let node = given["user"] {
+            throw yaml.error(node, path + ".user", "leave it out: the broker takes the user from the token")
+        }
+        for (field, other) in [("certfile", "keyfile"), ("keyfile", "certfile")] where given[other] == nil {
+            if let node = given[field] { throw yaml.error(node, "\(path).\(field)", "\(other) is missing") }
+        }
+    }
+
+    private func urls(_ context: Node) throws(FileError) -> [String] {
+        if let second = given["urls"], given["url"] != nil {
+            throw yaml.error(second, path + ".urls", "give 'url' or 'urls', not both")
+        }
+        let field = given["urls"] == nil ? "url" : "urls"
+        guard let node = given[field] else {
+            throw yaml.error(context, path + ".url", "the address is missing, such as https://mq.example")
+        }
+        guard let texts = yaml.texts(of: node), !texts.isEmpty else {
+            throw yaml.error(node, "\(path).\(field)", "an address or a list of them is expected")
+        }
+        for (text, node) in texts { try check(text, node, field, schemes: ["http", "https"]) }
+        return texts.map(\.text)
+    }
+
+    private func amqpURLs() throws(FileError) -> [String] {
+        guard let node = given["amqp"] else { return [] }
+        guard let texts = yaml.texts(of: node), !texts.isEmpty else {
+            throw yaml.error(node, path + ".amqp", "an address or a list of them is expected")
+        }
+        for (text, node) in texts { try check(text, node, "amqp", schemes: ["amqp", "amqps"]) }
+        return texts.map(\.text)
+    }
+
+    private func metricsURLs() throws(FileError) -> [String] {
+        guard let node = given["metrics"] else { return [] }
+        guard let texts = yaml.texts(of: node), !texts.isEmpty else {
+            throw yaml.error(node, path + ".metrics", "an address, a list of them, or off is expected")
+        }
+        if texts.map(\.text) == ["off"] { return ["off"] }
+        for (text, node) in texts { try check(text, node, "metrics", schemes: ["http", "https"]) }
+        return texts.map(\.text)
+    }
+
+    private func check(_ text: String, _ node: Node, _ field: String, schemes: [String]) throws(FileError) {
+        let parts = URLComponents(string: text)
+        guard let parts, schemes.contains(parts.scheme?.lowercased() ?? ""), parts.host?.isEmpty == false else {
+            throw yaml.error(node, "\(path).\(field)", "this is not an \(schemes.joined(separator: " or ")) address")
+        }
+        // The address is shown and logged, and others may read the file: no password may be in an address.
+        guard parts.user == nil, parts.password == nil else {
+            throw yaml.error(node, "\(path).\(field)", "no user or password here; use 'user' and 'password_file'")
+        }
+    }
+
+    private func source(_ secret: PasswordSource.Secret, mode: Int) throws(FileError) -> PasswordSource? {
+        let field = Self.secretFields.first { $0.hasPrefix(secret.rawValue) && given[$0] != nil }
+        guard let field else { return nil }
+        if field.hasSuffix("_command") {
+            return try command(field, example: "[pass, show, mq]").map(PasswordSource.command)
+        }
+        guard let text = try text(field) else { return nil }
+        switch field {
+        case "password_env", "token_env": return .environment(text)
+        case "password_file", "token_file": return try file(field).map(PasswordSource.file)
+        default:
+            try checkPrivate(mode, field, otherwise: "use password_file, password_command or password_env")
+            return .plain(text)
+        }
+    }
+
+    /// Refuses a field with a password in a file that others may read.
+    private func checkPrivate(_ mode: Int, _ field: String, otherwise advice: String) throws(FileError) {
+        guard mode & 0o077 != 0, let node = given[field] else { return }
+        let octal = String(mode & 0o777, radix: 8)
+        throw yaml.error(
+            node, "\(path).\(field)", "others may read this file (mode \(octal)); make it 600, or \(advice)")
+    }
+
+    private func proxies(mode: Int) throws(FileError) -> ProxyRules {
+        guard let node = given["proxy"], let text = try text("proxy") else { return .environment }
+        guard text != "none" else { return .direct }
+        // Without its scheme, a word such as "off" would be taken for a host.
+        guard text.contains("://") else {
+            throw yaml.error(node, path + ".proxy", "use http://host:port, socks5h://host:port or none")
+        }
+        let proxy: ProxyServer
+        do { proxy = try ProxyServer(text) } catch { throw yaml.error(node, path + ".proxy", error.description) }
+        if proxy.login != nil { try checkPrivate(mode, "proxy", otherwise: "name the proxy in HTTPS_PROXY") }
+        return .always(proxy)
+    }
+
+    private func lossyQueues() throws(FileError) -> [String] {
+        guard let node = given["lossy_queues"] else { return [] }
+        guard let texts = yaml.texts(of: node) else {
+            throw yaml.error(node, path + ".lossy_queues", "the name of a queue or a list of them is expected")
+        }
+        return texts.map(\.text)
+    }
+
+    private func patience() throws(FileError) -> Double? {
+        guard let node = given["patience"] else { return nil }
+        guard let seconds = node.float, Context.patiences.contains(seconds) else {
+            throw yaml.error(node, path + ".patience", "use 2 to 300 seconds")
+        }
+        return seconds
+    }
+
+    private func refresh() throws(FileError) -> Duration? {
+        guard let node = given["refresh"] else { return nil }
+        guard let seconds = node.float, (0.5...60).contains(seconds) else {
+            throw yaml.error(node, path + ".refresh", "use 0.5 to 60 seconds")
+        }
+        return .milliseconds(Int((seconds * 1000).rounded()))
+    }
+}

@@ -1,0 +1,44 @@
+import Foundation
+
+/// Why a file of the user cannot be used: which file, which place, and what would be right.
+package struct FileError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// The file, if the error concerns one.
+    package var file: String?
+    /// The line, from 1, if known.
+    package var line: Int?
+    /// The field, such as `styles.text.fg`, if the error concerns one.
+    package var field: String?
+    /// What is wrong and what would be right.
+    package var reason: String
+
+    package init(file: String? = nil, line: Int? = nil, field: String? = nil, reason: String) {
+        (self.file, self.line, self.field, self.reason) = (file, line, field, reason)
+    }
+
+    /// A text without control characters. The reason comes first, because the end may be cut:
+    /// `purge: there is no key 'x1' (keys.yaml:7)`.
+    package var description: String {
+        let place = file.map { " (\($0)" + (line.map { ":\($0)" } ?? "") + ")" } ?? ""
+        return ((field.map { "\($0): " } ?? "") + reason + place).withoutControls
+    }
+}
+
+extension String {
+    /// The text with a blank for each character that would control a terminal.
+    var withoutControls: String {
+        String(unicodeScalars.map { $0.properties.generalCategory == .control ? " " : Character($0) })
+    }
+}
+
+extension Error {
+    /// Why a call on a file has failed, in the system's words: "Is a directory". On Linux, Foundation 6.3 has only a
+    /// number for most causes: "NSCocoaErrorDomain error 256".
+    package var systemReason: String {
+        switch (self as? CocoaError)?.underlying {
+        case let cause as POSIXError: String(cString: strerror(cause.code.rawValue))
+        case let cause as NSError where cause.domain == NSPOSIXErrorDomain:
+            String(cString: strerror(Int32(clamping: cause.code)))
+        default: localizedDescription
+        }
+    }
+}

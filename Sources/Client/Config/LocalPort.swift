@@ -1,0 +1,49 @@
+import Foundation
+import WarrenProxy
+
+/// A TCP port on this machine, where a tunnel begins.
+struct LocalPort: Hashable, Sendable, CustomStringConvertible {
+    let host: HostName
+    let number: Int
+
+    var description: String { host.authority(port: number) }
+
+    /// Whether a program listens there, on any address of the host.
+    var isOpen: Bool {
+        var hints = addrinfo()
+        hints.ai_protocol = Int32(IPPROTO_TCP)
+        var found: UnsafeMutablePointer<addrinfo>?
+        guard getaddrinfo(host.text, String(number), &hints, &found) == 0, let found else { return false }
+        defer { freeaddrinfo(found) }
+        return sequence(first: found.pointee) { $0.ai_next?.pointee }.contains { address in
+            let descriptor = socket(address.ai_family, address.ai_socktype, address.ai_protocol)
+            guard descriptor >= 0 else { return false }
+            defer { close(descriptor) }
+            // On loopback only a listener with a full backlog lets a connection wait.
+            var limit = timeval(tv_sec: 1, tv_usec: 0)
+            setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
+            return connect(descriptor, address.ai_addr, address.ai_addrlen) == 0 || errno == EINPROGRESS
+        }
+    }
+}
+
+extension Context {
+    private static let defaultPorts = ["http": 15672, "https": 443, "amqp": 5672, "amqps": 5671]
+
+    /// The ports at which the tunnel begins: that of the proxy (`ssh -D`), or else those of the addresses. `awaited`
+    /// lead to the management API.
+    var tunnelPorts: (awaited: [LocalPort], all: [LocalPort]) {
+        guard case .always(let proxy) = proxies else { return (Self.ports(of: urls), Self.ports(of: urls + amqpURLs)) }
+        let ports = proxy.host.isLoopback ? [LocalPort(host: proxy.host, number: proxy.port)] : []
+        return (ports, ports)
+    }
+
+    private static func ports(of urls: [String]) -> [LocalPort] {
+        urls.compactMap { url in
+            guard let parts = URLComponents(string: url), let host = parts.host.map({ HostName($0) }), host.isLoopback,
+                let number = parts.port ?? defaultPorts[parts.scheme?.lowercased() ?? ""]
+            else { return nil }
+            return LocalPort(host: host, number: number)
+        }
+    }
+}

@@ -1,0 +1,23 @@
+/// A user and a password that were typed. Printing or dumping shows no password.
+package struct Login: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
+    package let user: String
+    package let password: String
+
+    package init(user: String, password: String) { (self.user, self.password) = (user, password) }
+
+    /// The user alone.
+    package var description: String { "\(user):***" }
+    /// The user alone.
+    package var customMirror: Mirror { Mirror(self, children: ["user": user]) }
+}
+
+/// A user is named, and no source has a password.
+package struct PasswordMissing: Error, CustomStringConvertible {
+    package let user: String
+
+    package init(user: String) { self.user = user }
+
+    package var description: String {
+        "no password for user '\(user)', and no terminal to ask at; set WARREN_PASSWORD, or use --password-file"
+    }
+}

@@ -1,0 +1,236 @@
+import Foundation
+import Subprocess
+import Synchronization
+import WarrenProxy
+
+#if canImport(System)
+    import System
+#else
+    import SystemPackage
+#endif
+
+/// The command that opens the way to a context's broker, such as `ssh -N -L …`. It runs until this process ends, and is
+/// started again when it dies. It has no terminal; only the last line of its output is ever shown.
+package final class Tunnel: Sendable {
+    /// Why a tunnel is not open, without control characters.
+    package struct Failure: Error, Hashable, CustomStringConvertible {
+        package let description: String
+    }
+
+    /// What happens to a tunnel that was open.
+    package enum Event: Hashable, Sendable {
+        /// It is down for this reason, and will be started again.
+        case down(String)
+        case openAgain
+    }
+
+    /// How long the command may take to open its port.
+    private static let startLimit: Duration = .seconds(30)
+    /// The pause before a restart doubles within this range while restarts fail, so that a refused login at an SSH server
+    /// does not get the user banned.
+    private static let pauses: ClosedRange<Duration> = .seconds(1)...(.seconds(60))
+    /// The tunnels that are open or being opened, by the names of their contexts.
+    private static let tunnels = Mutex<[String: Task<Result<Tunnel, Failure>, Never>]>([:])
+
+    private let command: UserCommand
+
+    /// The ports that the command must open, and all that the context expects behind the tunnel.
+    private let ports: (awaited: [LocalPort], all: [LocalPort])
+    private let listener = Mutex<(@Sendable (Event) -> Void)?>(nil)
+    /// The last run of the command that opened the port.
+    private let current = Mutex<TunnelProcess?>(nil)
+
+    private init(_ context: Context) {
+        command = TunnelProcess.command(for: context)
+
+        ports = context.tunnelPorts
+    }
+
+    /// Starts the tunnel of a context unless it runs already, and waits for its port. Returns nil if the context has none.
+    ///
+    /// - Throws: If a port is taken, or the command ends or opens no port in time. The next call tries again.
+    package static func open(_ context: Context) async throws(Failure) -> Tunnel? {
+        guard !context.tunnelCommand.isEmpty else { return nil }
+        let opening = tunnels.withLock { tunnels in
+            let task = tunnels[context.name] ?? Task { await Tunnel(context).begin() }
+            tunnels[context.name] = task
+            return task
+        }
+        let result = await opening.value
+        if case .failure = result { tunnels.withLock { if $0[context.name] == opening { $0[context.name] = nil } } }
+        return try result.get()
+    }
+
+    /// Why nothing may be sent to the tunnel's ports now; nil while its command runs. Once the command has ended, any
+    /// program may listen there, including a tunnel to another broker.
+    @Sendable package func obstacle() -> String? {
+        current.withLock { $0?.hasEnded == false } ? nil : "its tunnel is down"
+    }
+
+    /// Replaces the receiver of events.
+    package func report(to receiver: @escaping @Sendable (Event) -> Void) { listener.withLock { $0 = receiver } }
+
+    private func tell(_ event: Event) { listener.withLock { $0 }?(event) }
+
+    private func begin() async -> Result<Tunnel, Failure> {
+        do throws(Failure) {
+            let process = try await start()
+            Task { await keepOpen(process) }
+            return .success(self)
+        } catch {
+            return .failure(error)
+        }
+    }
+
+    private func keepOpen(_ first: TunnelProcess) async {
+        var (process, pause) = (Optional(first), Self.pauses.lowerBound)
+        while true {
+            if let running = process.take() {
+                let since = ContinuousClock.now
+                tell(.down("the tunnel command \(await running.end.value)"))
+                if .now - since > Self.pauses.upperBound { pause = Self.pauses.lowerBound }
+            }
+            guard (try? await Task.sleep(for: pause)) != nil else { return }
+            pause = min(pause * 2, Self.pauses.upperBound)
+            do throws(Failure) {
+                process = try await start()
+                tell(.openAgain)
+            } catch {
+                tell(.down(error.description))
+            }
+        }
+    }
+
+    private func start() async throws(Failure) -> TunnelProcess {
+        // Otherwise the password would go to the other program, and the console would show it under this context's name.
+        if let taken = ports.all.first(where: \.isOpen) {
+            throw Failure(
+                description: "the tunnel's port \(taken) is taken; end the program that listens there, or choose "
+                    + "another port in the context's address and tunnel_command")
+        }
+        let (process, deadline) = (TunnelProcess(command), ContinuousClock.now + Self.startLimit)
+        let awaited = ports.awaited.map(\.description).joined(separator: " or ")
+        while !process.hasEnded {
+            if ports.awaited.contains(where: \.isOpen) {
+                current.withLock { $0 = process }
+                return process
+            }
+            guard .now < deadline, (try? await Task.sleep(for: .milliseconds(50))) != nil else {
+                process.kill()
+                throw Failure(
+                    description:
+                        "the tunnel command has not opened \(awaited) in \(Self.startLimit.components.seconds) s, "
+                        + "so it \(await process.end.value); check that it forwards this port")
+            }
+        }
+        throw Failure(
+            description: "the tunnel command \(await process.end.value); it must open \(awaited), keep running, and "
+                + "ask no question")
+    }
+}
+
+/// One run of a tunnel command, in a session of its own.
+private final class TunnelProcess: Sendable {
+    /// Runs the command beside a guard, which waits for the end of a pipe from this process and then ends the process
+    /// group. So the tunnel ends even if this process crashes or is killed.
+    private static let script = """
+        exec 3<&0 </dev/null
+        (trap '' TERM; read line <&3; kill -TERM 0; sleep 2; kill -KILL 0) >/dev/null 2>&1 &
+        exec "$@" 3<&-
+        """
+    /// How much of the output is kept, bytes, and how much of its last line is shown, characters.
+    private static let (maxOutput, maxLine) = (4096, 200)
+
+    /// The process groups that run.
+    private static let groups = Mutex<Set<Int32>>([])
+    /// The guard needs a moment, and the next `warren` of a script would find the port taken. So `exit` waits.
+    private static let endsAtExit: Void = { atexit { TunnelProcess.endAll() } }()
+
+    private let state = State()
+    /// Completes when the command and its children are gone, with words such as "ended with status 255 (…)".
+    let end: Task<String, Never>
+
+    private final class State: Sendable {
+        let group = Mutex<Int32?>(nil)
+        let hasEnded = Atomic(false)
+    }
+
+    /// The context's command under the guard, without secrets in its environment.
+    static func command(for context: Context) -> UserCommand {
+        let words = UserCommand.program(for: context.tunnelCommand)
+        var command = UserCommand(words: ["/bin/sh", "-c", script, "warren-tunnel"] + words, limit: .zero)
+        for name in context.secretVariables { command.variables.updateValue(nil, forKey: name) }
+        return command
+    }
+
+    init(_ command: UserCommand) {
+
+        Self.endsAtExit
+        end = Task { [state] in
+            defer { state.hasEnded.store(true, ordering: .relaxed) }
+            do { return try await Self.run(command, state) } catch { return "cannot be run: \(error)".withoutControls }
+        }
+    }
+
+    var hasEnded: Bool { state.hasEnded.load(ordering: .relaxed) }
+
+    func kill() { state.group.withLock { if let group = $0 { Foundation.kill(-group, SIGKILL) } } }
+
+    private static func run(_ command: UserCommand, _ state: State) async throws -> String {
+        let lifeline = try pipe()
+        defer { try? lifeline.writeEnd.close() }
+        let output = try pipe()
+        let (lastLine, send) = AsyncStream.makeStream(of: String.self)
+        Thread.detachNewThread { send.yield(readLastLine(of: output.readEnd)) }
+
+        let result = try await Subprocess.run(
+            command.configuration, input: .fileDescriptor(lifeline.readEnd, closeAfterSpawningProcess: true),
+            output: .fileDescriptor(output.writeEnd, closeAfterSpawningProcess: true), error: .combinedWithOutput
+        ) { execution in
+            state.group.withLock { $0 = execution.processIdentifier.value }
+            groups.withLock { _ = $0.insert(execution.processIdentifier.value) }
+        }
+        state.hasEnded.store(true, ordering: .relaxed)
+        // A child of the command may still hold the port.
+        if let group = state.group.withLock({ $0.take() }) {
+            Foundation.kill(-group, SIGKILL)
+            groups.withLock { _ = $0.remove(group) }
+        }
+        // A child that has left the group may keep the output open.
+        Task {
+            try await Task.sleep(for: .seconds(2))
+            send.finish()
+        }
+        let said = await lastLine.first { _ in true }.flatMap { $0.isEmpty ? nil : " (\($0))" } ?? ""
+        switch result.terminationStatus {
+        case .exited(let code): return "ended with status \(code)\(said)"
+        case .signaled(let number): return "was ended by signal \(number)\(said)"
+        }
+    }
+
+    private static func pipe() throws -> (readEnd: FileDescriptor, writeEnd: FileDescriptor) {
+        let ends = try FileDescriptor.pipe()
+        for end in [ends.readEnd, ends.writeEnd] { _ = fcntl(end.rawValue, F_SETFD, FD_CLOEXEC) }
+        return ends
+    }
+
+    /// Reads to the end, so that the command never waits for a full pipe.
+    private static func readLastLine(of pipe: FileDescriptor) -> String {
+        defer { try? pipe.close() }
+        var (kept, buffer) = ([UInt8](), [UInt8](repeating: 0, count: maxOutput))
+        while let count = try? buffer.withUnsafeMutableBytes({ try pipe.read(into: $0) }), count > 0 {
+            kept = (kept + buffer[..<count]).suffix(maxOutput)
+        }
+        let line = String(decoding: kept, as: UTF8.self).split(whereSeparator: \.isNewline).last ?? ""
+        return String(line.prefix(maxLine)).withoutControls.trimmingCharacters(in: .whitespaces)
+    }
+
+    /// Asks the commands to end, and kills what is left after a second.
+    private static func endAll() {
+        let all = groups.withLock { $0 }
+        for group in all { Foundation.kill(-group, SIGTERM) }
+        let deadline = ContinuousClock.now + .seconds(1)
+        while !groups.withLock({ $0.isEmpty }), .now < deadline { usleep(5000) }
+        for group in groups.withLock({ $0 }) { Foundation.kill(-group, SIGKILL) }
+    }
+}

@@ -1,0 +1,94 @@
+package import WarrenManagementModel
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+/// A token for login, such as an access token of OAuth 2 (https://www.rabbitmq.com/docs/oauth2).
+///
+/// It is fetched at its first use, again shortly before it expires, and after the broker has refused it. Requests that
+/// need a token at the same time share one fetch. Printing or dumping it does not show the token.
+package actor BearerToken {
+    /// Gets the newest token. The description of an error is shown to the user.
+    package typealias Fetch = @Sendable () async throws -> String
+
+    /// A token is fetched again this long before it expires, because the broker's clock may be ahead.
+    private static let margin = 10.0
+    /// The shortest time between two fetches, seconds: a source that fails, or that gives an expired token, is not asked
+    /// for every request.
+    private static let shortestPause = 3.0
+
+    private let fetch: Fetch
+    private let now: @Sendable () -> Double
+    private var fetching: Task<Result<String, EndpointError>, Never>?
+    private var last: (result: Result<String, EndpointError>, at: Double, dueAt: Double)?
+
+    /// A token that is not fetched yet.
+    package init(fetch: @escaping Fetch) { self.init(fetch: fetch) { Date().timeIntervalSince1970 } }
+
+    /// `now` gives the seconds since 1970.
+    init(fetch: @escaping Fetch, now: @escaping @Sendable () -> Double) {
+        self.fetch = fetch
+        self.now = now
+    }
+
+    /// The token to send.
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if there is none.
+    package func value() async throws(EndpointError) -> String {
+        if let last, now() < last.dueAt || (0..<Self.shortestPause).contains(now() - last.at) {
+            return try last.result.get()
+        }
+        let task = fetching ?? Task { await renew() }
+        fetching = task
+        return try await task.value.get()
+    }
+
+    /// A token in place of one that the broker has refused; nil if the source has no other.
+    func replacing(_ refused: String) async throws(EndpointError) -> String? {
+        if last?.result == .success(refused) { last?.dueAt = -.infinity }
+        let token = try await value()
+        return token == refused ? nil : token
+    }
+
+    private func renew() async -> Result<String, EndpointError> {
+        var result: Result<String, EndpointError>
+        var dueAt = -Double.infinity
+        do {
+            let token = try await fetch()
+            result = .failure(.notBegun("the login", reason: "the token is not one word of ASCII letters and signs"))
+            // A line end in a token would end the field of the HTTP request.
+            if !token.isEmpty, token.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) {
+                result = .success(token)
+                dueAt = (Self.expiry(of: token) ?? .infinity) - Self.margin
+            }
+        } catch {
+            result = .failure(.notBegun("the login", reason: "\(error)"))
+        }
+        last = (result, now(), dueAt)
+        fetching = nil
+        return result
+    }
+
+    /// When a JSON Web Token expires, seconds since 1970 (RFC 7519 §4.1.4); nil for any other token. The broker checks
+    /// the signature.
+    private static func expiry(of token: String) -> Double? {
+        struct Claims: Decodable { let exp: Double }
+        let parts = token.split(separator: ".", omittingEmptySubsequences: false)
+        guard parts.count == 3 else { return nil }
+        // Base64 for URLs, without padding (RFC 7515 §2).
+        let letters = String(parts[1].map { $0 == "-" ? "+" : $0 == "_" ? "/" : $0 })
+        let claims = Data(base64Encoded: letters + String(repeating: "=", count: (4 - letters.count % 4) % 4))
+        return claims.flatMap { try? JSONDecoder().decode(Claims.self, from: $0) }?.exp
+    }
+}
+
+extension BearerToken: Hashable, CustomReflectable {
+    /// Whether both are the same object.
+    package static func == (left: BearerToken, right: BearerToken) -> Bool { left === right }
+    /// Feeds its identity to a hasher.
+    package nonisolated func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
+    /// Nothing, so that `dump` shows no token.
+    package nonisolated var customMirror: Mirror { Mirror(self, children: [:]) }
+}

@@ -1,0 +1,81 @@
+import WarrenManagementModel
+
+/// The names of the clients, by the name of their connection.
+///
+/// Channels and consumers name only their connection, and the list of connections is expensive on a broker with thousands
+/// of them. So the list is kept, and asked for again only when a connection is missing or the list is old.
+actor ClientDirectory {
+    typealias Load = @Sendable () async throws(EndpointError) -> [ConnectionInfo]
+
+    /// After this time another client may have connected from the same address and port.
+    private static let lifetime: Duration = .seconds(60)
+    /// The pause between two requests is at least this long, and at least this many times the reply time.
+    private static let (shortestPause, replyShare) = (Duration.seconds(1), 20)
+    /// How long an answer waits for the names. Names that come later are in the next answer.
+    private static let patience: Duration = .seconds(1)
+
+    private var names: [String: ClientName] = [:]
+    private var loadedAt: ContinuousClock.Instant?
+    /// The earliest time for the next request.
+    private var notBefore = ContinuousClock.now
+    private var isLoading = false
+
+    /// The known names, after asking for the list if one of these connections is missing in it.
+    func names(for connections: [String], load: @escaping Load) async -> [String: ClientName] {
+        let isOld = loadedAt.map { $0 + Self.lifetime < .now } ?? true
+        guard connections.contains(where: { isOld || names[$0] == nil }), !isLoading, notBefore <= .now else {
+            return names
+        }
+        isLoading = true
+        let (ended, end) = AsyncStream<Void>.makeStream()
+        let timer = Task {
+            try? await Task.sleep(for: Self.patience)
+            end.finish()
+        }
+        Task {
+            await refresh(load)
+            timer.cancel()
+        }
+        for await _ in ended {}
+        return names
+    }
+
+    private func refresh(_ load: Load) async {
+        let start = ContinuousClock.now
+        // A failure must not hide the channels and consumers: the screen then shows addresses instead of names.
+        let connections = try? await load()
+        if let connections {
+            names = Dictionary(connections.map { ($0.name, $0.client) }) { first, _ in first }
+            loadedAt = start
+        }
+        let pause = connections == nil ? Self.lifetime : max(Self.shortestPause, (.now - start) * Self.replyShare)
+        (notBefore, isLoading) = (.now + pause, false)
+    }
+}
+
+extension RemoteEndpoint {
+    /// The same consumers with the names of their clients.
+    func naming(_ consumers: [ConsumerInfo]) async -> [ConsumerInfo] { await naming(consumers, \.channelDetails) }
+
+    /// The same channels with the names of their clients.
+    func naming(_ channels: [ChannelInfo]) async -> [ChannelInfo] { await naming(channels, \.connectionDetails) }
+
+    /// The same items with the names of their clients.
+    func naming<Item>(_ items: [Item], _ details: WritableKeyPath<Item, ChannelDetails?>) async -> [Item] {
+        // The `connection_details` of a channel or of a stream's client have the connection's name in `name`.
+        func connection(_ item: Item) -> String? { item[keyPath: details].flatMap { $0.connectionName ?? $0.name } }
+        let names = await names(for: items.compactMap(connection))
+        return items.map { item in
+            var item = item
+            if let name = connection(item).flatMap({ names[$0] }) { item[keyPath: details]?.client = name }
+            return item
+        }
+    }
+
+    private func names(for connections: [String]) async -> [String: ClientName] {
+        await clients.names(for: connections) { [self] () throws(EndpointError) in
+            try await get(
+                "/api/connections?columns=name,client_properties", "the list of connections", tag: "monitoring")
+        }
+    }
+}

@@ -1,0 +1,38 @@
+import NIOSSL
+
+/// The PEM files with which a client speaks HTTPS, named as in RabbitMQ's URIs.
+package struct ClientTLSFiles: Hashable, Sendable {
+    /// The authorities to trust (`cacertfile`); nil for those of the system.
+    package var authorities: String?
+    /// The client's certificate, followed by its intermediate certificates (`certfile`).
+    package var certificate: String?
+    /// The private key of the client's certificate (`keyfile`).
+    package var key: String?
+
+    /// By default the client trusts the system's authorities and shows no certificate.
+    package init(authorities: String? = nil, certificate: String? = nil, key: String? = nil) {
+        self.authorities = authorities
+        self.certificate = certificate
+        self.key = key
+    }
+
+    /// Reads the files.
+    func configuration() throws(ConfigurationError) -> TLSConfiguration {
+        func read<Value>(_ file: String, _ load: (String) throws -> Value) throws(ConfigurationError) -> Value {
+            do { return try load(file) } catch { throw .unreadable(file: file) }
+        }
+        var configuration = TLSConfiguration.makeClientConfiguration()
+        if let authorities {
+            configuration.trustRoots = .certificates(try read(authorities, NIOSSLCertificate.fromPEMFile))
+        }
+        if let certificate {
+            configuration.certificateChain = try read(certificate, NIOSSLCertificate.fromPEMFile).map {
+                .certificate($0)
+            }
+        }
+        if let key {
+            configuration.privateKey = .privateKey(try read(key) { try NIOSSLPrivateKey(file: $0, format: .pem) })
+        }
+        return configuration
+    }
+}

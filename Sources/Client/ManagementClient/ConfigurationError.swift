@@ -1,0 +1,38 @@
+package import WarrenProxy
+
+/// Why an endpoint cannot be made from what was given. No case carries a password.
+package enum ConfigurationError: Error, Hashable, Sendable {
+    /// The text is not an http or https URL with a host; the text itself may hold a password and is not repeated.
+    case notAnAddress
+    /// The text is no http or https URL of a Prometheus endpoint, or it holds a user.
+    case notAMetricsAddress
+    /// A user is named, but no password was found.
+    case passwordMissing(user: String)
+    /// A password would go over plain HTTP to another machine.
+    case insecure(address: String)
+    /// A file with certificates or a key is missing, or holds something else.
+    case unreadable(file: String)
+    /// The proxy for the address cannot be used.
+    case proxy(ProxyError)
+}
+
+extension ConfigurationError: CustomStringConvertible {
+    /// One sentence for a person: what is wrong and what to do.
+    package var description: String {
+        switch self {
+        case .notAnAddress:
+            "this is not a management address; give one such as http://localhost:15672 or https://mq.example"
+        case .notAMetricsAddress:
+            "this is not a metrics address; give one such as http://mq.example:15692, without a user, or only 'off'"
+        case .passwordMissing(let user):
+            "no password for user '\(user)'; set \(Credentials.passwordVariable)"
+        case .insecure(let address):
+            "\(address) is plain http to another machine, which would show the password to the network; "
+                + "use https, or allow it with --insecure"
+        case .unreadable(let file):
+            "\(file) cannot be read; give a PEM file, and a key without a passphrase"
+        case .proxy(let error):
+            error.description
+        }
+    }
+}

@@ -1,0 +1,77 @@
+package import WarrenProxy
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+/// The parsed address of a management API, with the login apart from the address.
+package struct EndpointURL: Hashable, Sendable {
+    /// The address without userinfo, query and trailing slash, such as `http://localhost:15672`. Safe to show.
+    package let address: String
+    /// Whether the connection is encrypted.
+    package let isEncrypted: Bool
+    package let host: String
+    let port: Int
+    /// The path before "/api", percent-encoded, without a slash at its end.
+    let path: String
+    /// The user named in the URL.
+    package let user: String?
+    /// The password in the URL. Everyone who can list processes can read it, so warn about it.
+    let password: String?
+
+    /// Whether the URL holds a password, which the caller should warn about.
+    package var hasPassword: Bool { password != nil }
+
+    /// The host without brackets, to compare it with others.
+    package var hostName: HostName { HostName(host) }
+
+    /// Parses an http or https URL. The default port is 15672 for http (RabbitMQ's management port) and 443 for https.
+    ///
+    /// - Throws: ``ConfigurationError/notAnAddress`` for anything else.
+    package init(_ text: String) throws(ConfigurationError) {
+        guard let parts = URLComponents(string: text), let scheme = parts.scheme?.lowercased(),
+            scheme == "http" || scheme == "https", let host = parts.encodedHost, !host.isEmpty,
+            parts.port.map({ (1...65535).contains($0) }) ?? true
+        else { throw .notAnAddress }
+        isEncrypted = scheme == "https"
+        self.host = host
+        user = parts.user.flatMap { $0.isEmpty ? nil : $0 }
+        password = parts.password
+        var path = parts.percentEncodedPath
+        while path.hasSuffix("/") { path.removeLast() }
+        self.path = path
+        port = parts.port ?? (isEncrypted ? 443 : 15672)
+        address = "\(scheme)://\(host):\(port)\(path)"
+    }
+}
+
+extension EndpointURL: CustomStringConvertible, CustomDebugStringConvertible, CustomReflectable {
+    /// The address alone.
+    package var description: String { address }
+    /// The address alone.
+    package var debugDescription: String { address }
+    /// The address and user, so that `dump` shows no password.
+    package var customMirror: Mirror { Mirror(self, children: ["address": address, "user": user as Any]) }
+}
+
+extension String {
+    /// The text as one segment of a path or one value of a query: everything but the unreserved characters of
+    /// RFC 3986 §2.3 is encoded, so the vhost "/" becomes "%2F".
+    var percentEncoded: String {
+        let digits = Array("0123456789ABCDEF".utf8)
+        var bytes: [UInt8] = []
+        for byte in utf8 {
+            switch byte {
+            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
+                UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "."), UInt8(ascii: "_"),
+                UInt8(ascii: "~"):
+                bytes.append(byte)
+            default:
+                bytes += [UInt8(ascii: "%"), digits[Int(byte >> 4)], digits[Int(byte & 15)]]
+            }
+        }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+}

@@ -1,0 +1,133 @@
+import AsyncHTTPClient
+import NIOCore
+import NIOHTTP1
+import NIOSSL
+import WarrenPOSIX
+
+/// Sends one request and collects its reply. Used only on the client's event loop.
+///
+/// Everything that ends a request completes `result`: the reply, an error, the deadline, cancellation. The first of
+/// them counts.
+final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
+    /// An error that came before the request was sent, while a connection was opened or awaited.
+    struct NotSent: Error {
+        let cause: any Error
+    }
+
+    /// The body of the reply exceeds its limit.
+    struct TooLarge: Error {}
+
+    let result: EventLoopPromise<Transport.Reply>
+    private let request: HTTPClient.Request
+    private let client: HTTPClient
+    private let limits: RemoteLimits
+    /// See ``Transport/Request/sink``.
+    private let sink: (@Sendable (ByteBuffer) -> Void)?
+    private var task: HTTPClient.Task<Void>?
+    /// The reply, as far as it has arrived.
+    private var reply: Transport.Reply?
+    private var bodyBytes = 0
+    private var queuedAt = NIODeadline.now()
+    private var isSent = false
+    private var isOver = false
+    private var isRepeated = false
+
+    init(
+        _ request: HTTPClient.Request, client: HTTPClient, limits: RemoteLimits, sink: (@Sendable (ByteBuffer) -> Void)?
+    ) {
+        self.request = request
+        self.client = client
+        self.limits = limits
+        self.sink = sink
+        result = client.eventLoopGroup.any().makePromise()
+    }
+
+    func start() {
+        result.futureResult.whenComplete { _ in
+            self.isOver = true
+            self.task.take()?.cancel()
+        }
+        send()
+    }
+
+    private func send() {
+        guard !isOver else { return }
+        isSent = false
+        queuedAt = .now()
+        let task = client.execute(request: request, delegate: self)
+        self.task = task
+        task.futureResult.whenComplete { outcome in
+            self.task = nil
+            switch outcome {
+            case .success: self.finish()
+            case .failure(let error): self.handle(error)
+            }
+        }
+    }
+
+    private func finish() {
+        guard let reply else { return result.fail(HTTPClientError.remoteConnectionClosed) }
+        result.succeed(reply)
+    }
+
+    private func handle(_ error: any Error) {
+        let clientError = error as? HTTPClientError
+        // The pool lets a request wait only for the connect timeout, but the request's own limit is longer.
+        if clientError == .getConnectionFromPoolTimeout { return send() }
+        // That wait also ends just before a connection attempt fails. Only the attempt knows the reason. A timeout
+        // that comes sooner is that of another request's attempt, and is final.
+        let isEarly =
+            clientError == .connectTimeout && NIODeadline.now() - queuedAt >= TimeAmount(limits.connectTimeout)
+        // A server may close an idle connection just as a request is sent on it (RFC 9112 §9.3.1). A change is never
+        // sent again: the broker may have carried it out.
+        let isUnanswered = request.method == .GET && reply == nil && Self.isClose(error)
+        if !isRepeated, isEarly || isUnanswered {
+            isRepeated = true
+            return send()
+        }
+        if error is TooLarge, !isSuccess {
+            // The status tells enough; the rest of an endless error page does not matter.
+            reply?.body = ByteBuffer()
+            return finish()
+        }
+        result.fail(isSent ? error : NotSent(cause: error))
+    }
+
+    /// Whether an error means that the peer has closed the connection.
+    static func isClose(_ error: any Error) -> Bool {
+        switch error {
+        case let error as HTTPClientError: error == .remoteConnectionClosed
+        case let error as IOError: [ECONNRESET, EPIPE].contains(error.errnoCode)
+        case HTTPParserError.invalidEOFState, NIOSSLError.uncleanShutdown, ChannelError.ioOnClosedChannel,
+            ChannelError.eof:
+            true
+        default: false
+        }
+    }
+
+    // MARK: The reply
+
+    private var isSuccess: Bool { reply.map { $0.status < 300 } ?? false }
+
+    func didSendRequestHead(task: HTTPClient.Task<Void>, _ head: HTTPRequestHead) { isSent = true }
+
+    func didReceiveHead(task: HTTPClient.Task<Void>, _ head: HTTPResponseHead) -> EventLoopFuture<Void> {
+        reply = Transport.Reply(
+            status: Int(head.status.code), body: ByteBuffer(), retryAfter: head.headers.first(name: "Retry-After"),
+            location: head.headers.first(name: "Location"))
+        return check(size: head.headers.first(name: "Content-Length").flatMap { Int($0) } ?? 0, on: task.eventLoop)
+    }
+
+    func didReceiveBodyPart(task: HTTPClient.Task<Void>, _ piece: ByteBuffer) -> EventLoopFuture<Void> {
+        if let sink, isSuccess { sink(piece) } else { reply?.body.writeImmutableBuffer(piece) }
+        bodyBytes += piece.readableBytes
+        return check(size: bodyBytes, on: task.eventLoop)
+    }
+
+    func didFinishRequest(task: HTTPClient.Task<Void>) {}
+
+    private func check(size: Int, on loop: any EventLoop) -> EventLoopFuture<Void> {
+        let limit = isSuccess ? limits.maxReplySize : RemoteLimits.maxErrorBodySize
+        return size > limit ? loop.makeFailedFuture(TooLarge()) : loop.makeSucceededVoidFuture()
+    }
+}

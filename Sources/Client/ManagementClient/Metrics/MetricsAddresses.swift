@@ -1,0 +1,95 @@
+import WarrenManagementModel
+import WarrenProxy
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+/// Where the Prometheus endpoints of a broker's nodes are.
+package struct MetricsAddresses: Hashable, Sendable {
+    /// The addresses are taken from the listeners that the broker reports.
+    package static let listeners = MetricsAddresses(named: [], isOff: false)
+
+    /// The port of the plugin `rabbitmq_prometheus`.
+    private static let defaultPort = 15_692
+    /// The most nodes that are asked.
+    private static let maxNodes = 64
+
+    let named: [EndpointURL]
+    let isOff: Bool
+}
+
+extension MetricsAddresses {
+    /// One URL for each node, such as `http://mq-a:15692`, with or without `/metrics`; or the single word `off`.
+    /// Without texts this is ``listeners``.
+    /// - Throws: ``ConfigurationError/notAMetricsAddress``.
+    package init(_ texts: [String]) throws(ConfigurationError) {
+        isOff = texts == ["off"]
+        named = isOff ? [] : try texts.map(Self.url)
+    }
+
+    private static func url(_ text: String) throws(ConfigurationError) -> EndpointURL {
+        guard var parts = URLComponents(string: text), parts.user == nil, parts.password == nil else {
+            throw .notAMetricsAddress
+        }
+        if parts.port == nil, parts.scheme?.lowercased() == "http" { parts.port = defaultPort }
+        for end in ["/", "/detailed", "/metrics"] where parts.path.hasSuffix(end) { parts.path.removeLast(end.count) }
+        guard let whole = parts.string, let url = try? EndpointURL(whole) else { throw .notAMetricsAddress }
+        return url
+    }
+
+    /// One node to ask.
+    struct Target: Hashable, Sendable {
+        /// The node that must answer; nil if any node of the cluster may.
+        var node: String?
+        /// The addresses to try, the most likely first.
+        var urls: [EndpointURL]
+    }
+
+    /// The addresses to try while there is no overview.
+    func guesses(from management: EndpointURL) -> [EndpointURL] {
+        guard named.isEmpty, !isOff else { return named }
+        return [try? EndpointURL("http://\(management.host):\(Self.defaultPort)")].compactMap { $0 }
+    }
+
+    /// The nodes to ask, for a broker that has sent this overview from this address.
+    func targets(_ overview: Overview, from management: EndpointURL) -> [Target] {
+        guard named.isEmpty else { return named.map { Target(node: nil, urls: [$0]) } }
+        return overview.listeningNodes.prefix(Self.maxNodes).compactMap { node in
+            let schemes = management.isEncrypted ? ["https", "http"] : ["http", "https"]
+            var urls: [EndpointURL] = []
+            for scheme in schemes {
+                for listener in overview.listeners where listener.node == node {
+                    guard listener.protocol == "\(scheme)/prometheus", let port = listener.port else { continue }
+                    // The host of the management API fits the answering node, and nodes that share a machine.
+                    let own = listener.hosts(seenFrom: management)
+                    let hosts = node == overview.node ? [management.host] + own : own + [management.host]
+                    for url in hosts.compactMap({ try? EndpointURL("\(scheme)://\($0):\(port)") })
+                    where url.user == nil && url.path.isEmpty && !urls.contains(url) {
+                        urls.append(url)
+                    }
+                }
+            }
+            return urls.isEmpty ? nil : Target(node: node, urls: Array(urls.prefix(6)))
+        }
+    }
+}
+
+extension Listener {
+    /// The hosts at which it may be reached, as a URL has them. Its address is usually a wildcard, and the host in a
+    /// node's name may be known only inside the cluster.
+    func hosts(seenFrom management: EndpointURL) -> [String] {
+        let address = ipAddress.flatMap { ["", "0.0.0.0", "::"].contains($0) ? nil : $0 }
+        let name = node?.split(separator: "@").last.map(String.init)
+        // The loopback address of another machine would lead to this one.
+        return [address, name].compactMap { $0.map(HostName.init) }
+            .filter { management.hostName.isLoopback || !$0.isLoopback }.map(\.inURL)
+    }
+}
+
+extension Overview {
+    /// The nodes that are up, by name. Empty for a user without the tag "monitoring", who is told no listeners.
+    var listeningNodes: [String] { Set(listeners.compactMap(\.node)).sorted() }
+}

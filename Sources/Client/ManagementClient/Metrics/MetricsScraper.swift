@@ -1,0 +1,274 @@
+import NIOCore
+import NIOHTTP1
+import NIOSSL
+import Synchronization
+import WarrenManagementModel
+import WarrenProxy
+
+/// Asks the Prometheus endpoints of all nodes for the counts of their queues. It has no credentials to send.
+final class MetricsScraper: Sendable {
+    /// What one node has answered.
+    struct NodeMetrics: Sendable {
+        var node: String?
+        var entries: [QueueCounts.Entry]
+        var replyTime: Duration
+        var terms: [QueueID: Int] = [:]
+    }
+
+    /// Why a node's counts are missing, for a person.
+    struct Failure: Error {
+        var reason: String
+    }
+
+    /// A node that did not answer is left alone for this time, so that it does not delay every refresh.
+    private static let retryWait: Duration = .seconds(30)
+    /// 100,000 queues make 50 MB, which are read as they arrive.
+    private static let limits = RemoteLimits(
+        connectTimeout: .seconds(2), requestTimeout: .seconds(15), maxReplySize: 1 << 30)
+
+    private enum Link {
+        case open(Transport)
+        case silent(Failure, since: ContinuousClock.Instant)
+    }
+
+    let addresses: MetricsAddresses
+    private let management: EndpointURL
+    private let tls: TLSConfiguration
+    private let proxies: ProxyRules
+    private let obstacle: RemoteEndpoint.Obstacle
+    private let links = Mutex<[MetricsAddresses.Target: Link]>([:])
+    /// The node that has last answered at each address.
+    private let places = Mutex<[MetricsAddresses.Target: String]>([:])
+
+    init(
+        _ addresses: MetricsAddresses, management: EndpointURL, tls: TLSConfiguration, proxies: ProxyRules,
+        obstacle: @escaping RemoteEndpoint.Obstacle = { nil }
+    ) {
+        self.obstacle = obstacle
+        self.addresses = addresses
+        self.management = management
+        self.tls = tls
+        self.proxies = proxies
+    }
+
+    /// Closes the connections to all nodes but these.
+    func close(except targets: [MetricsAddresses.Target] = []) {
+        links.withLock { links in
+            // order-free: each link is closed by itself.
+            for (target, link) in links where !targets.contains(target) {
+                if case .open(let transport) = link { transport.shutdown() }
+                links[target] = nil
+            }
+        }
+    }
+
+    /// The queues of some vhosts on all nodes of the overview's cluster. `vhost` only spares the broker the others.
+    /// Throws if no node answers.
+    func census(_ overview: Overview, vhosts: Set<ExactName>, only vhost: String?) async throws(Failure) -> QueueCounts
+    {
+        let targets = addresses.targets(overview, from: management)
+        close(except: targets)
+        guard !targets.isEmpty else {
+            throw Failure(
+                reason: overview.listeners.isEmpty
+                    ? "the broker names its ports only to the tag 'monitoring'; use --metrics"
+                    : "enable the plugin rabbitmq_prometheus")
+        }
+        let nodes = overview.listeningNodes
+        let results = await ask(targets, .counts, overview, vhosts: vhosts, only: vhost)
+        var readings: [NodeMetrics] = []
+        var missing: [QueueCounts.Missing] = []
+        for (target, result) in zip(targets, results) {
+            switch result {
+            case .success(let reading): readings.append(reading)
+            case .failure(let failure):
+                missing.append(.init(node: target.node ?? target.urls[0].address, reason: failure.reason))
+            }
+        }
+        guard !readings.isEmpty else { throw Failure(reason: missing[0].reason) }
+        return QueueCounts(readings, missing: nodes.isEmpty ? missing : absent(of: nodes, readings, missing))
+    }
+
+    /// The answers of some nodes. A named address is asked too until it is known to lead to another node.
+    func readings(
+        _ family: MetricsReader.Family, on nodes: [String], _ overview: Overview, vhosts: Set<ExactName>
+    ) async -> [NodeMetrics] {
+        let known = places.withLock { $0 }
+        let targets = addresses.targets(overview, from: management).filter {
+            ($0.node ?? known[$0]).map(nodes.contains) ?? true
+        }
+        return await ask(targets, family, overview, vhosts: vhosts, only: nil).compactMap { try? $0.get() }
+            .filter { $0.node.map(nodes.contains) == true }
+    }
+
+    /// The quorum queues of the first node that names any, in all vhosts. It needs no overview.
+    func quorumQueues() async -> [QueueID] {
+        await withTaskGroup(of: [QueueID].self) { group in
+            defer { group.cancelAll() }
+            for case .success(let transport) in addresses.guesses(from: management).map(transport(to:)) {
+                group.addTask {
+                    defer { transport.shutdown() }
+                    // A port that gives no metrics only means that the list of nodes must tell, which takes longer.
+                    let metrics = try? await Self.read(transport, with: MetricsReader(.raft, vhosts: nil), only: nil)
+                    return metrics?.terms.keys.sorted() ?? []
+                }
+            }
+            return await group.first { !$0.isEmpty } ?? []
+        }
+    }
+
+    /// Asks all at once. The results have the order of the targets.
+    private func ask(
+        _ targets: [MetricsAddresses.Target], _ family: MetricsReader.Family, _ overview: Overview,
+        vhosts: Set<ExactName>, only vhost: String?
+    ) async -> [Result<NodeMetrics, Failure>] {
+        let isRabbitMQ310 = overview.warrenVersion == nil && overview.rabbitmqVersion?.hasPrefix("3.10.") == true
+        let (reader, nodes) = (
+            MetricsReader(family, vhosts: vhosts, hasEscapes: !isRabbitMQ310), overview.listeningNodes
+        )
+        return await withTaskGroup(of: (Int, Result<NodeMetrics, Failure>).self) { group in
+            for (place, target) in targets.enumerated() {
+                group.addTask { (place, await self.ask(target, among: nodes, with: reader, only: vhost)) }
+            }
+            return await group.reduce(into: []) { $0.append($1) }.sorted { $0.0 < $1.0 }.map(\.1)
+        }
+    }
+
+    /// The nodes that have not answered, each with its own failure or else with that of a named address.
+    private func absent(
+        of nodes: [String], _ readings: [NodeMetrics], _ failures: [QueueCounts.Missing]
+    ) -> [QueueCounts.Missing] {
+        let other =
+            addresses.named.isEmpty ? "it has no Prometheus listener" : failures.first?.reason ?? "no URL leads to it"
+        return nodes.filter { node in !readings.contains { $0.node == node } }.map { node in
+            failures.first { $0.node == node } ?? .init(node: node, reason: other)
+        }
+    }
+
+    private func ask(
+        _ target: MetricsAddresses.Target, among nodes: [String], with reader: MetricsReader, only vhost: String?
+    ) async -> Result<NodeMetrics, Failure> {
+        let transports: [Result<Transport, Failure>]
+        switch links.withLock({ $0[target] }) {
+        case .silent(let failure, let since)? where .now - since < Self.retryWait: return .failure(failure)
+        case .open(let transport)?: transports = [.success(transport)]
+        default: transports = target.urls.map { transport(to: $0) }
+        }
+        let began = ContinuousClock.now
+        var first: Failure?
+        for candidate in transports {
+            do throws(Failure) {
+                let transport = try candidate.get()
+                let reading = try await Self.read(transport, with: reader, only: vhost)
+                // A load balancer, a tunnel or a guessed host may lead to another node, or to another broker.
+                let wanted = target.node.map { [$0] } ?? nodes
+                guard wanted.isEmpty || wanted.contains(where: { $0 == reading.node }) else {
+                    throw Failure(reason: "\(transport.address) belongs to \(reading.node ?? "another broker")")
+                }
+                links.withLock { $0[target] = .open(transport) }
+                places.withLock { $0[target] = reading.node }
+                return .success(reading)
+            } catch {
+                first = first ?? error
+            }
+        }
+        let failure = first ?? Failure(reason: "it has no address")
+        // A quick refusal costs nothing, so that node is asked again at the next refresh.
+        links.withLock { $0[target] = .now - began > .seconds(1) ? .silent(failure, since: .now) : nil }
+        return .failure(failure)
+    }
+
+    /// The metrics take the same proxy as the management API, also where their scheme is another.
+    private func transport(to url: EndpointURL) -> Result<Transport, Failure> {
+        do {
+            let proxy = try proxies.proxy(for: url.hostName, isEncrypted: management.isEncrypted)
+            return .success(
+                Transport(url, credentials: nil, limits: Self.limits, tls: tls, proxy: proxy, obstacle: obstacle))
+        } catch {
+            return .failure(Failure(reason: "\(error)"))
+        }
+    }
+
+    /// Reads the counts from one address. `node` is the node to assume if the reply names none.
+    static func read(
+        _ transport: Transport, with reader: MetricsReader, only vhost: String?, node: String? = nil
+    ) async throws(Failure) -> NodeMetrics {
+        let sink = Sink(reader)
+        var request = Transport.Request(
+            method: .GET,
+            path: "/metrics/detailed?" + reader.family.rawValue + (vhost.map { "&vhost=\($0.percentEncoded)" } ?? ""),
+            resource: "the metrics")
+        request.sink = { piece in sink.reader.withLock { reader in piece.withUnsafeReadableBytes { reader.read($0) } } }
+        let began = ContinuousClock.now
+        do throws(EndpointError) {
+            _ = try await transport.perform(request)
+        } catch {
+            throw Failure(reason: "\(transport.address): \(error.cause)")
+        }
+        let replyTime = ContinuousClock.now - began
+        let (reading, problem) = sink.reader.withLock { reader in
+            let name = reader.node ?? node
+            let entries = reader.finish(as: name)
+            return (
+                NodeMetrics(node: name, entries: entries, replyTime: replyTime, terms: reader.terms), reader.problem
+            )
+        }
+        if let problem { throw Failure(reason: "\(transport.address): \(problem)") }
+        return reading
+    }
+
+    private final class Sink: Sendable {
+        let reader: Mutex<MetricsReader>
+
+        init(_ reader: MetricsReader) { self.reader = Mutex(reader) }
+    }
+}
+
+extension QueueCounts {
+    /// Joins the answers of the nodes.
+    init(_ readings: [MetricsScraper.NodeMetrics], missing: [Missing] = []) {
+        var entries = readings.first?.entries ?? []
+        if readings.count > 1 {
+            var places = Dictionary(uniqueKeysWithValues: entries.enumerated().lazy.map { ($1.id, $0) })
+            for entry in readings.dropFirst().lazy.flatMap(\.entries) {
+                if let place = places[entry.id] {
+                    // Each node counts the deliveries to its own clients.
+                    let other = entry.weight > entries[place].weight ? exchange(&entries[place], with: entry) : entry
+                    if let delivered = other.delivered {
+                        entries[place].delivered = (entries[place].delivered ?? 0) &+ delivered
+                        entries[place].settled = (entries[place].settled ?? 0) &+ (other.settled ?? 0)
+                    }
+                } else {
+                    places[entry.id] = entries.count
+                    entries.append(entry)
+                }
+            }
+        }
+        // The deliveries of a deleted queue are reported for two more minutes (findings/metrics-keep-deleted-queues.sh).
+        entries.removeAll { $0.delivered != nil && $0.ready == nil && $0.type == nil && $0.consumers == nil }
+        self.init(
+            entries: entries, source: .prometheus(nodes: readings.compactMap(\.node)), missing: missing,
+            replyTime: readings.map(\.replyTime).max() ?? .zero)
+    }
+}
+
+extension QueueCounts.Entry {
+    /// Decides between two nodes that report the same queue: a leader comes before a follower. RabbitMQ 3 does not say
+    /// which node leads, so after a change of leader the larger count is taken: a purge must not look harmless.
+    fileprivate var weight: Int { node == nil ? -2 : (ready ?? -1) + (unacknowledged ?? 0) }
+}
+
+extension EndpointError {
+    /// What went wrong with a Prometheus endpoint. The usual message would give advice about the management API.
+    fileprivate var cause: String {
+        switch self {
+        case .unreachable(_, let reason, _): reason
+        case .timedOut: "no answer in time"
+        case .unauthorized, .forbidden: "it asks for a login"
+        case .notFound: "it has no /metrics/detailed"
+        case .server(let status, _): "status \(status)"
+        case .malformed(let what): what
+        default: message
+        }
+    }
+}

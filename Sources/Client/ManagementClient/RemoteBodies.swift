@@ -1,0 +1,206 @@
+import WarrenManagementModel
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+/// The body of `PUT /api/queues/VHOST/NAME`.
+struct DeclareQueueBody: Encodable {
+    var durable: Bool
+    var autoDelete: Bool
+    var arguments: [String: JSONValue]
+    var node: String?
+
+    init(_ settings: QueueSettings) {
+        node = settings.node
+        durable = settings.durable
+        autoDelete = settings.autoDelete
+        arguments = settings.arguments
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case durable, arguments, node
+        case autoDelete = "auto_delete"
+    }
+}
+
+/// The body of `PUT /api/exchanges/VHOST/NAME`.
+struct DeclareExchangeBody: Encodable {
+    var type: String
+    var durable: Bool
+    var autoDelete: Bool
+    var `internal`: Bool
+    var arguments: [String: JSONValue]
+
+    init(_ settings: ExchangeSettings) {
+        type = settings.type
+        durable = settings.durable
+        autoDelete = settings.autoDelete
+        `internal` = settings.internal
+        arguments = settings.arguments
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case type, durable, `internal`, arguments
+        case autoDelete = "auto_delete"
+    }
+}
+
+/// The body of `POST /api/bindings/VHOST/e/SOURCE/q/DESTINATION`.
+struct BindBody: Encodable {
+    var routingKey: String
+    var arguments: [String: JSONValue]
+
+    enum CodingKeys: String, CodingKey {
+        case arguments
+        case routingKey = "routing_key"
+    }
+}
+
+/// The body of `POST /api/exchanges/VHOST/NAME/publish`; the payload is base64, which holds any bytes.
+struct PublishBody: Encodable {
+    var properties: [String: JSONValue]
+    var routingKey: String
+    var payload: String
+    var payloadEncoding = "base64"
+
+    init(_ message: OutgoingMessage) {
+        properties = message.properties
+        routingKey = message.routingKey
+        payload = Data(message.payload).base64EncodedString()
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case properties, payload
+        case routingKey = "routing_key"
+        case payloadEncoding = "payload_encoding"
+    }
+}
+
+/// The reply to a publish.
+struct PublishReply: Decodable {
+    var routed: Bool
+}
+
+/// The body of `POST /api/queues/VHOST/NAME/get`.
+struct GetBody: Encodable {
+    var count: Int
+    var ackMode: String
+    var encoding = "base64"
+    var truncate: Int?
+
+    enum CodingKeys: String, CodingKey {
+        case count, encoding, truncate
+        case ackMode = "ackmode"
+    }
+}
+
+extension AckMode {
+    /// The broker's name for this mode. LavinMQ (1.0 to 2.9) does not know "ack_requeue_true" and rejects such messages
+    /// without requeueing them: reading them would delete them.
+    func word(for product: EndpointCapabilities.Product) -> String {
+        switch (product, self) {
+        case (.lavinMQ, .requeue): AckMode.rejectRequeue.rawValue
+        case (.lavinMQ, .remove): "get"
+        default: rawValue
+        }
+    }
+}
+
+/// One message of a get's answer. `payload_encoding` is "string" where the broker found text although base64 was
+/// asked for (LavinMQ).
+struct GetReply: Decodable {
+    var message: FetchedMessage
+
+    enum CodingKeys: String, CodingKey {
+        case exchange, redelivered, payload, properties
+        case routingKey = "routing_key"
+        case payloadBytes = "payload_bytes"
+        case payloadEncoding = "payload_encoding"
+        case messageCount = "message_count"
+    }
+
+    init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        let text = try container.decode(String.self, forKey: .payload)
+        var payload = Array(text.utf8)
+        if try container.decodeIfPresent(String.self, forKey: .payloadEncoding) == "base64" {
+            // LavinMQ writes the alphabet for URLs (RFC 4648 §5).
+            let standard = text.replacing("-", with: "+").replacing("_", with: "/")
+            guard let data = Data(base64Encoded: standard) else {
+                throw DecodingError.dataCorruptedError(
+                    forKey: .payload, in: container, debugDescription: "not base64")
+            }
+            payload = Array(data)
+        }
+        message = FetchedMessage(
+            exchange: try container.decode(String.self, forKey: .exchange),
+            routingKey: try container.decode(String.self, forKey: .routingKey),
+            redelivered: try container.decode(Bool.self, forKey: .redelivered), payload: payload,
+            payloadBytes: (try? container.decode(Int.self, forKey: .payloadBytes)) ?? payload.count,
+            // Without properties, RabbitMQ sends an empty list instead of an object.
+            properties: (try? container.decode([String: JSONValue].self, forKey: .properties)) ?? [:],
+            messagesLeft: try? container.decode(Int.self, forKey: .messageCount))
+    }
+}
+
+/// A list in a reply: one page if the broker supports pages, otherwise a bare list.
+enum RemoteList<Item: Decodable & Sendable>: Decodable {
+    case page(Page<Item>)
+    case whole([Item])
+
+    init(from decoder: any Decoder) throws {
+        if (try? decoder.unkeyedContainer()) != nil {
+            self = .whole(try [Item](from: decoder))
+        } else {
+            self = .page(try Page(from: decoder))
+        }
+    }
+}
+
+/// An error's body: `{"error": "bad_request", "reason": "…"}`.
+struct ErrorBody: Decodable {
+    var reason: String
+}
+
+extension QueuePageRequest {
+    /// The path and query that ask RabbitMQ for this page
+    /// (https://www.rabbitmq.com/docs/management#http-api-endpoints, "Pagination").
+    var path: String {
+        var query = ["page=\(max(1, page))", "page_size=\(min(max(1, pageSize), EndpointCapabilities.largestPage))"]
+        if let sort { query.append("sort=\(sort.rawValue)") }
+        if descending { query.append("sort_reverse=true") }
+        if !nameFilter.isEmpty {
+            query.append("name=\(nameFilter.percentEncoded)")
+            query.append("use_regex=\(usesRegex)")
+        }
+        if !withStatistics { query.append("disable_stats=true&enable_queue_totals=true") }
+        return scope + "?" + query.joined(separator: "&")
+    }
+
+    /// The path of the whole list.
+    var scope: String { "/api/queues" + (vhost.map { "/" + $0.percentEncoded } ?? "") }
+
+    /// The same request for RabbitMQ, which compares octets and ignores the case of ASCII letters only
+    /// (`rabbit_mgmt_util:match_value`). It reads other letters in an expression that begins with `(*UTF)`.
+    var readingLetters: QueuePageRequest {
+        if nameFilter.utf8.allSatisfy({ $0 < 0x80 }) { return self }
+        var request = self
+        // `\Q` and `\E` enclose a text that is no expression.
+        let text = nameFilter.replacing(#"\E"#, with: #"\E\\E\Q"#)
+        request.nameFilter = "(*UTF)" + (usesRegex ? nameFilter : #"\Q\#(text)\E"#)
+        request.usesRegex = true
+        return request
+    }
+}
+
+extension ListRequest {
+    /// The query that asks RabbitMQ for this page.
+    var query: String {
+        var query = ["page=\(max(1, page))", "page_size=\(min(max(1, pageSize), EndpointCapabilities.largestPage))"]
+        if !nameFilter.isEmpty { query.append("name=\(nameFilter.percentEncoded)&use_regex=false") }
+        return "?" + query.joined(separator: "&")
+    }
+}

@@ -1,0 +1,141 @@
+import NIOHTTP1
+package import WarrenManagementModel
+
+/// Changes to vhosts, exchanges, bindings, messages and connections.
+extension RemoteEndpoint {
+    /// Declares a vhost. On RabbitMQ its creator has no permissions in it until they are granted.
+    /// - Throws: `forbidden` without the tag administrator.
+    package func declareVhost(name: String) async throws(EndpointError) {
+        try await send(
+            Transport.Request(
+                method: .PUT, path: "/api/vhosts/\(name.percentEncoded)", resource: "vhost '\(name)'",
+                doing: "declaring", tagNeeded: "administrator"))
+    }
+
+    /// - Throws: `notFound` if the vhost does not exist, `forbidden` without the tag administrator.
+    package func deleteVhost(name: String) async throws(EndpointError) {
+        try await send(
+            Transport.Request(
+                method: .DELETE, path: "/api/vhosts/\(name.percentEncoded)", resource: "vhost '\(name)'",
+                doing: "deleting", tagNeeded: "administrator"))
+    }
+
+    /// - Throws: `refused` if the exchange exists with other settings.
+    package func declareExchange(
+        vhost: String, name: String, settings: ExchangeSettings
+    ) async throws(EndpointError) {
+        let id = ObjectID(vhost: vhost, name: name)
+        try await send(
+            Transport.Request(
+                method: .PUT, path: Self.path("exchanges", id), resource: Self.title("exchange", id),
+                doing: "declaring", body: try Transport.encode(DeclareExchangeBody(settings))))
+    }
+
+    /// - Throws: `refused` if `ifUnused` finds bindings.
+    package func deleteExchange(vhost: String, name: String, ifUnused: Bool) async throws(EndpointError) {
+        let id = ObjectID(vhost: vhost, name: name)
+        try await send(
+            Transport.Request(
+                method: .DELETE, path: Self.path("exchanges", id) + (ifUnused ? "?if-unused=true" : ""),
+                resource: Self.title("exchange", id), doing: "deleting"))
+    }
+
+    /// - Throws: `notFound` if one of the two ends does not exist.
+    package func bind(_ binding: BindingInfo) async throws(EndpointError) {
+        let body = try Transport.encode(BindBody(routingKey: binding.routingKey, arguments: binding.arguments))
+        do throws(EndpointError) {
+            try await send(
+                Transport.Request(
+                    method: .POST, path: Self.path(between: binding), resource: Self.title(binding), doing: "adding",
+                    body: body))
+        } catch .notFound {
+            // The broker does not say which end is missing.
+            let destination = "\(binding.destinationType.rawValue) '\(binding.destination)'"
+            throw .notFound("exchange '\(binding.source)' or \(destination) in vhost '\(binding.vhost)'")
+        }
+    }
+
+    /// Removes a binding. A binding that the broker did not list has no properties key, so the broker is asked for the
+    /// key first.
+    package func unbind(_ binding: BindingInfo) async throws(EndpointError) {
+        let path = Self.path(between: binding)
+        var key = binding.propertiesKey
+        if key == nil {
+            let listed: [BindingInfo] = try await get(path, Self.title(binding), tag: "management")
+            key =
+                listed.first { $0.routingKey === binding.routingKey && $0.arguments == binding.arguments }?
+                .propertiesKey
+        }
+        guard let key else { throw .notFound(Self.title(binding)) }
+        try await send(
+            Transport.Request(
+                method: .DELETE, path: path + "/" + key.percentEncoded, resource: Self.title(binding),
+                doing: "removing"))
+    }
+
+    /// - Throws: `notFound` if the exchange does not exist.
+    package func publish(
+        _ message: OutgoingMessage, vhost: String, exchange: String
+    ) async throws(EndpointError) -> Bool {
+        // RabbitMQ's HTTP API calls the default exchange `amq.default`.
+        let id = ObjectID(vhost: vhost, name: exchange.isEmpty ? "amq.default" : exchange)
+        let resource = exchange.isEmpty ? "the default exchange" : Self.title("exchange", id)
+        let request = Transport.Request(
+            method: .POST, path: Self.path("exchanges", id) + "/publish", resource: resource,
+            doing: "publishing to", body: try Transport.encode(PublishBody(message)))
+        do throws(EndpointError) {
+            let answer: PublishReply = try Transport.decode(
+                try await perform(request), what: "the answer to publishing")
+            return answer.routed
+        } catch {
+            // The status for a missing exchange is 400 here.
+            if case .refused(_, let reason) = error, reason.hasPrefix("404 NOT_FOUND") { throw .notFound(resource) }
+            throw error
+        }
+    }
+
+    /// Reads messages from the head of a queue. RabbitMQ returns at most 50,000 at once. A reply over the size limit is
+    /// ``EndpointError/malformed(_:)``.
+    /// - Throws: `notFound` if the queue does not exist.
+    package func getMessages(
+        vhost: String, queue: String, count: Int, mode: AckMode, truncate: Int?
+    ) async throws(EndpointError) -> [FetchedMessage] {
+        let id = ObjectID(vhost: vhost, name: queue)
+        let product = try await capabilities().product
+        let reply = try await perform(
+            Transport.Request(
+                method: .POST, path: Self.path("queues", id) + "/get", resource: Self.title("queue", id),
+                doing: "reading",
+                body: try Transport.encode(
+                    GetBody(count: max(1, count), ackMode: mode.word(for: product), truncate: truncate))))
+        let messages: [GetReply] = try Transport.decode(reply, what: "the messages of \(Self.title("queue", id))")
+        return messages.map(\.message)
+    }
+
+    /// - Throws: `notFound` if the connection is closed.
+    package func closeConnection(name: String, reason: String) async throws(EndpointError) {
+        try await send(
+            Transport.Request(
+                method: .DELETE, path: "/api/connections/\(name.percentEncoded)", resource: "connection '\(name)'",
+                doing: "closing", headers: [("X-Reason", reason)]))
+    }
+
+    static func path(_ kind: String, _ id: ObjectID) -> String {
+        // The default exchange's empty name cannot stand in a path.
+        let name = kind == "exchanges" && id.name.isEmpty ? "amq.default" : id.name
+        return "/api/\(kind)/\(id.vhost.percentEncoded)/\(name.percentEncoded)"
+    }
+
+    static func title(_ kind: String, _ id: ObjectID) -> String { "\(kind) '\(id.name)' in vhost '\(id.vhost)'" }
+
+    private static func path(between binding: BindingInfo) -> String {
+        let kind = binding.destinationType == .queue ? "q" : "e"
+        let source = binding.source.isEmpty ? "amq.default" : binding.source
+        return "/api/bindings/\(binding.vhost.percentEncoded)/e/\(source.percentEncoded)"
+            + "/\(kind)/\(binding.destination.percentEncoded)"
+    }
+
+    private static func title(_ binding: BindingInfo) -> String {
+        "the binding from '\(binding.source)' to '\(binding.destination)' in vhost '\(binding.vhost)'"
+    }
+}

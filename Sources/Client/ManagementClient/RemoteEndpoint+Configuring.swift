@@ -1,0 +1,239 @@
+import NIOHTTP1
+package import WarrenManagementModel
+
+/// Users, permissions, limits, parameters and definitions.
+extension RemoteEndpoint: Configuring {
+    /// The settings of some kinds; see `Configuring`. Another Warren gives "(hidden)" in place of a hash, and keeps the
+    /// password if that is written back. A kind that the broker does not have is empty.
+    package func settings(
+        _ kinds: [Setting.Kind], vhost: String?, name: String?
+    ) async throws(EndpointError) -> [Setting] {
+        if let vhost { _ = try await metadata(of: vhost) }
+        var found: [Setting] = []
+        // One list has the users and their limits.
+        for kind in Setting.Kind.allCases where kinds.contains(kind) && !(kind == .userLimit && kinds.contains(.user)) {
+            found += try await everySetting(kind)
+        }
+        return found.filter { setting in
+            let id = setting.id
+            return kinds.contains(id.kind) && (vhost == nil || !id.kind.isOfVhost || id.vhost === vhost)
+                && (name == nil || id.name === name)
+        }.sorted { $0.id.order < $1.id.order }
+    }
+
+    private func everySetting(_ kind: Setting.Kind) async throws(EndpointError) -> [Setting] {
+        switch kind {
+        case .user, .userLimit:
+            let users: [UserInfo] = try await get("/api/users", "the list of users", tag: "administrator")
+            return users.map(Setting.user)
+                + users.flatMap { Self.limits($0.limits, of: $0.name) }.map(Setting.userLimit)
+        case .globalParameter:
+            let parameters: [GlobalParameter] = try await get(
+                "/api/global-parameters", "the list of global parameters", tag: "policymaker")
+            return parameters.map(Setting.globalParameter)
+        case .vhost:
+            let vhosts: [VhostMetadata] = try await listedVhosts()
+            return vhosts.map(Setting.vhost)
+        case .tracing: return try await vhosts().filter { $0.tracing == true }.map { .tracing(vhost: $0.name) }
+        case .vhostLimit:
+            let vhosts: [VhostLimits] = try await get("/api/vhost-limits", "the limits of vhosts", tag: "management")
+            return vhosts.flatMap { Self.limits($0.value, of: $0.vhost) }.map(Setting.vhostLimit)
+        case .permission:
+            let all: [PermissionInfo] = try await get(
+                "/api/permissions", "the list of permissions", tag: "administrator")
+            return all.map(Setting.permission)
+        case .topicPermission:
+            guard try await capabilities().hasTopicPermissions else { return [] }
+            let all: [TopicPermissionInfo] = try await get(
+                "/api/topic-permissions", "the list of topic permissions", tag: "administrator")
+            return all.map(Setting.topicPermission)
+        case .operatorPolicy: return try await operatorPolicies(vhost: nil).map(Setting.operatorPolicy)
+        }
+    }
+
+    private static func limits(_ values: [String: Int], of owner: String) -> [LimitInfo] {
+        values.sorted { $0.key < $1.key }.map { LimitInfo(owner: owner, name: $0.key, value: $0.value) }
+    }
+
+    private func metadata(of vhost: String) async throws(EndpointError) -> VhostMetadata {
+        try await get("/api/vhosts/\(vhost.percentEncoded)", "vhost '\(vhost)'", tag: "administrator")
+    }
+
+    /// Stores settings one by one. The user who declares a vhost gets all permissions in it.
+    package func set(_ settings: [Setting]) async throws(EndpointError) {
+        for setting in settings {
+            var id = setting.id
+            // The exchange of a topic permission is in the body.
+            if id.kind == .topicPermission { id.detail = nil }
+            let resource = id.kind == .vhost ? "vhost '\(id.vhost)'" : id.description
+            try await change(.PUT, id.path, resource, tag: id.kind.tag, body: try await body(of: setting))
+        }
+    }
+
+    private func body(of setting: Setting) async throws(EndpointError) -> any Encodable {
+        switch setting {
+        case .user(let user):
+            // LavinMQ takes tags only as one text. RabbitMQ refuses a password beside a hash, even an empty one.
+            var fields: [String: String?] = ["tags": user.tags.joined(separator: ","), "password": user.password]
+            if user.password == nil {
+                (fields["password_hash"], fields["hashing_algorithm"]) = (user.passwordHash, user.hashingAlgorithm)
+            }
+            return fields.compactMapValues { $0 } as [String: String]
+        case .userLimit(let limit), .vhostLimit(let limit): return ["value": limit.value]
+        case .globalParameter(let parameter): return parameter
+        case .vhost(let vhost): return VhostBody(vhost)
+        case .tracing(let vhost): return VhostBody(try await metadata(of: vhost), tracing: true)
+        case .permission(let permission): return permission
+        case .topicPermission(let permission): return permission
+        case .operatorPolicy(let policy): return SetPolicyBody(policy)
+        }
+    }
+
+    /// Removes settings one by one. One that is not there is no error.
+    package func clear(_ ids: [Setting.ID]) async throws(EndpointError) {
+        for id in ids {
+            switch id.kind {
+            // DELETE on this path would delete the vhost itself.
+            case .vhost: try await set([.vhost(VhostMetadata(name: try await metadata(of: id.vhost).name))])
+            case .tracing:
+                let body = VhostBody(try await metadata(of: id.vhost), tracing: false)
+                try await change(.PUT, id.path, id.description, body: body)
+            // With an empty last part the path means all topic permissions of the user.
+            case .topicPermission where id.detail == "":
+                throw .notBegun(
+                    "the change", reason: "the management API cannot name the default exchange here; use rabbitmqctl")
+            case .userLimit where id.detail == nil, .vhostLimit where id.detail == nil:
+                let limits = try await settings([id.kind], vhost: nil, name: id.name).map(\.id)
+                try await clear(limits.filter { $0.vhost === id.vhost })
+            default: try await remove(id.path, id.description, tag: id.kind.tag)
+            }
+        }
+    }
+
+    // MARK: Parameters
+
+    /// - Throws: `forbidden` without the tag policymaker.
+    package func runtimeParameters(vhost: String?) async throws(EndpointError) -> [ParameterInfo] {
+        let all: [ParameterInfo] = try await get("/api/parameters", "the list of parameters", tag: "policymaker")
+        return all.filter { vhost == nil || $0.vhost === vhost }
+    }
+
+    /// Stores a parameter. The broker refuses one whose component belongs to no enabled plugin.
+    /// - Throws: `refused` if the component is unknown or the value is invalid, `forbidden` without the tag
+    ///   policymaker.
+    package func setRuntimeParameter(_ parameter: ParameterInfo, vhost: String) async throws(EndpointError) {
+        let id = ObjectID(vhost: vhost, name: parameter.name)
+        try await change(
+            .PUT, Self.path("parameters/\(parameter.component.percentEncoded)", id), Self.title("parameter", id),
+            tag: "policymaker", body: ["value": parameter.value])
+    }
+
+    /// Removes a parameter. One that is not there is no error.
+    /// - Throws: `forbidden` without the tag policymaker.
+    package func clearRuntimeParameter(component: String, _ id: ObjectID) async throws(EndpointError) {
+        try await remove(
+            Self.path("parameters/\(component.percentEncoded)", id), Self.title("parameter", id), tag: "policymaker")
+    }
+
+    // MARK: Definitions
+
+    /// - Throws: `notFound` if the vhost does not exist, `forbidden` without the tag administrator.
+    package func definitions(vhost: String?) async throws(EndpointError) -> BrokerDefinitions {
+        if let vhost { _ = try await metadata(of: vhost) }
+        return try await get(Self.definitionsPath(vhost), "the definitions", tag: "administrator")
+    }
+
+    /// Adds definitions. RabbitMQ and LavinMQ keep the part before an item that they refuse.
+    package func add(_ definitions: BrokerDefinitions, vhost: String?) async throws(EndpointError) {
+        try await change(.POST, Self.definitionsPath(vhost), "the definitions", body: definitions)
+    }
+
+    private static func definitionsPath(_ vhost: String?) -> String {
+        "/api/definitions" + (vhost.map { "/" + $0.percentEncoded } ?? "")
+    }
+
+    // MARK: Requests
+
+    private func remove(_ path: String, _ resource: String, tag: String) async throws(EndpointError) {
+        do throws(EndpointError) {
+            try await send(
+                Transport.Request(method: .DELETE, path: path, resource: resource, doing: "removing", tagNeeded: tag))
+        } catch .notFound {
+            // It is gone, as the caller wants.
+        }
+    }
+
+    /// The broker's reason for a refusal may repeat a URI of the body, so its password is taken out.
+    private func change(
+        _ method: HTTPMethod, _ path: String, _ resource: String, tag: String = "administrator", body: any Encodable
+    ) async throws(EndpointError) {
+        do throws(EndpointError) {
+            try await send(
+                Transport.Request(
+                    method: method, path: path, resource: resource, tagNeeded: tag, body: try Transport.encode(body)))
+        } catch .refused(let resource, let reason) {
+            throw .refused(resource, reason: Self.withoutPasswords(reason).withoutEscapes)
+        } catch .server(let status, let reason) {
+            throw .server(status: status, reason: Self.withoutPasswords(reason))
+        }
+    }
+
+    /// A long reason was cut, perhaps inside of a password and before the `@` that marks it.
+    private static func withoutPasswords(_ reason: String) -> String {
+        guard reason.count >= RemoteLimits.maxReasonLength, let last = reason.ranges(of: "://").last else {
+            return reason.hidingPasswords
+        }
+        return String(reason[..<last.upperBound]).hidingPasswords + "…"
+    }
+}
+
+/// An item of `/api/vhost-limits`.
+private struct VhostLimits: Decodable {
+    var vhost: String
+    var value: [String: Int]
+}
+
+/// The body of `PUT /api/vhosts/NAME`. The description and the tags are replaced even if the body leaves them out.
+private struct VhostBody: Encodable {
+    var description: String
+    var tags: String
+    var defaultQueueType: String?
+    var tracing: Bool?
+
+    init(_ vhost: VhostMetadata, tracing: Bool? = nil) {
+        description = vhost.description
+        tags = vhost.tags.joined(separator: ",")
+        defaultQueueType = vhost.defaultQueueType
+        self.tracing = tracing
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case description, tags, tracing
+        case defaultQueueType = "default_queue_type"
+    }
+}
+
+extension Setting.ID {
+    /// Its path in the management API.
+    fileprivate var path: String {
+        let (collection, parts): (String, [String]) =
+            switch kind {
+            case .user: ("users", [name])
+            case .userLimit: ("user-limits", [name])
+            case .globalParameter: ("global-parameters", [name])
+            case .vhost, .tracing: ("vhosts", [vhost])
+            case .vhostLimit: ("vhost-limits", [vhost])
+            case .permission: ("permissions", [vhost, name])
+            case .topicPermission: ("topic-permissions", [vhost, name])
+            case .operatorPolicy: ("operator-policies", [vhost, name])
+            }
+        return "/api/\(collection)/" + (parts + [detail].compactMap { $0 }).map(\.percentEncoded).joined(separator: "/")
+    }
+
+    fileprivate var order: (String, UInt8, String, String) { (vhost, kind.rawValue, name, detail ?? "") }
+}
+
+extension Setting.Kind {
+    /// The tag that a user needs to change settings of this kind.
+    fileprivate var tag: String { self == .globalParameter ? "policymaker" : "administrator" }
+}

@@ -1,0 +1,62 @@
+import NIOHTTP1
+package import WarrenManagementModel
+
+/// Shovels and federation links. The lists are requested for all vhosts, so that 404 can only mean a missing plugin.
+extension RemoteEndpoint: Forwarding {
+    /// The shovels. A user without the tag "policymaker" gets only what the nodes report.
+    /// - Throws: `forbidden` without the tag policymaker.
+    package func shovels() async throws(EndpointError) -> [ShovelInfo] {
+        let tag = try await capabilities().shovelTag.rawValue
+        // The parameters come first, so that a shovel that is created between the requests does not look unreported.
+        var parameters: [ParameterInfo] = []
+        do throws(EndpointError) {
+            parameters = try await get("/api/parameters/shovel", "the definitions of shovels", tag: "policymaker")
+        } catch .forbidden {
+            // The detail of a shovel names the tag that shows its definition.
+        }
+        let reports: [ShovelInfo] = try await list(
+            "/api/shovels", "the list of shovels", plugin: "rabbitmq_shovel_management", tag: tag)
+        return ShovelInfo.list(reports: reports, parameters: parameters)
+    }
+
+    /// Restarts a dynamic shovel. LavinMQ has no such request.
+    /// - Throws: `notFound` if no node reports the shovel.
+    package func restartShovel(_ id: ObjectID) async throws(EndpointError) {
+        try await restart(Self.path("shovels/vhost", id), Self.title("shovel", id))
+    }
+
+    /// - Throws: `forbidden` without the tag monitoring.
+    package func federationLinks() async throws(EndpointError) -> [FederationLink] {
+        try await list(
+            "/api/federation-links", "the list of federation links", plugin: "rabbitmq_federation_management",
+            tag: "monitoring")
+    }
+
+    /// Restarts a link. LavinMQ has no such request.
+    package func restart(_ link: FederationLink) async throws(EndpointError) {
+        guard let id = link.id, let node = link.node else {
+            throw .notBegun("the restart", reason: "the broker does not report the link's id and node")
+        }
+        try await restart(
+            "/api/federation-links/vhost/" + [link.vhost, id, node].map(\.percentEncoded).joined(separator: "/"),
+            "the link from upstream '\(link.upstream)' on \(node)")
+    }
+
+    private func restart(_ path: String, _ resource: String) async throws(EndpointError) {
+        try await send(
+            Transport.Request(
+                method: .DELETE, path: path + "/restart", resource: resource, doing: "restarting",
+                tagNeeded: "policymaker"))
+    }
+
+    private func list<Item: Decodable & Sendable>(
+        _ path: String, _ resource: String, plugin: String, tag: String
+    ) async throws(EndpointError) -> [Item] {
+        do throws(EndpointError) {
+            return try await get(path, resource, tag: tag)
+        } catch .notFound {
+            throw .refused(
+                resource, reason: "a plugin is missing. Run on every node: rabbitmq-plugins enable \(plugin)")
+        }
+    }
+}

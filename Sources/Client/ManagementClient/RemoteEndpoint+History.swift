@@ -1,0 +1,85 @@
+package import WarrenManagementModel
+
+/// The samples that RabbitMQ and LavinMQ keep of their figures.
+extension RemoteEndpoint: HistoryKeeping {
+    /// - Throws: `notFound` if the object does not exist.
+    package func keptSamples(of subject: ChartSubject) async throws(EndpointError) -> [KeptSample] {
+        let (path, series) =
+            switch subject {
+            case .overview: ("/api/overview", ["lengths", "msg_rates"])
+            case .queue(let id): (Self.path("queues", id), ["lengths", "msg_rates"])
+            case .exchange(let id): (Self.path("exchanges", id), ["msg_rates"])
+            case .connection(let name): ("/api/connections/\(name.percentEncoded)", ["data_rates"])
+            case .channel(let name): ("/api/channels/\(name.percentEncoded)", ["msg_rates"])
+            case .node(let name): ("/api/nodes/\(name.percentEncoded)", ["node_stats"])
+            }
+        let query = series.map { "\($0)_age=\(KeptSample.span)&\($0)_incr=\(KeptSample.step)" }.joined(separator: "&")
+        return KeptSample.all(in: try await get("\(path)?\(query)", "the history", tag: "management"))
+    }
+}
+
+extension KeptSample {
+    /// Seconds between two samples: the default of both brokers.
+    fileprivate static let step = 5
+    /// Seconds that are asked for: a minute, and one sample before it for the first rate.
+    fileprivate static let span = 65
+
+    /// The samples in the answer about one object, oldest first.
+    ///
+    /// RabbitMQ gives `samples` of levels and counters, newest first, with the time of its own clock. That clock may
+    /// differ from this one, so the newest sample counts as now. LavinMQ gives a `log` of levels and rates, oldest
+    /// first, without times.
+    static func all(in answer: JSONValue) -> [KeptSample] {
+        let parts = [answer, answer["message_stats"], answer["queue_totals"]].compactMap { $0 }
+        var stamped: [(figure: Figure, samples: [(time: Double, value: Double)])] = []
+        var bySteps = [[Figure: Double]](repeating: [:], count: span / step)
+        for figure in Figure.allCases {
+            let details = parts.compactMap { $0[figure.rawValue + "_details"] }.first
+            let log = details?["log"] ?? parts.compactMap { $0[figure.rawValue + "_log"] }.first
+            for (steps, value) in zip(bySteps.indices, (log?.items ?? []).reversed()) {
+                bySteps[steps][figure] = value.figure
+            }
+            let samples = (details?["samples"]?.items ?? []).compactMap { sample in
+                sample["timestamp"]?.figure.flatMap { time in sample["sample"]?.figure.map { (time / 1000, $0) } }
+            }
+            if !samples.isEmpty { stamped.append((figure, figure.isLevel ? samples : rates(of: samples))) }
+        }
+        // The levels of a queue may be one step ahead of its counters, with a time that has not come yet.
+        let now = stamped.compactMap { $0.samples.first?.time }.min() ?? 0
+        for (figure, samples) in stamped {
+            for (time, value) in samples {
+                let steps = Int(exactly: ((now - time) / Double(step)).rounded())
+                if let steps, bySteps.indices.contains(steps) { bySteps[steps][figure] = value }
+            }
+        }
+        return bySteps.enumerated().reversed().filter { !$0.element.isEmpty }.map {
+            KeptSample(age: .seconds($0.offset * step), figures: $0.element)
+        }
+    }
+
+    /// The change per second up to each sample of a counter. A counter that fell was reset, and has no rate there.
+    private static func rates(of samples: [(time: Double, value: Double)]) -> [(time: Double, value: Double)] {
+        zip(samples, samples.dropFirst()).compactMap { new, old in
+            guard new.time - old.time >= 1, new.value >= old.value else { return nil }
+            return (new.time, (new.value - old.value) / (new.time - old.time))
+        }
+    }
+}
+
+extension KeptSample.Figure {
+    fileprivate var isLevel: Bool { self == .ready || self == .unacknowledged || self == .memory }
+}
+
+extension JSONValue {
+    fileprivate subscript(name: String) -> JSONValue? {
+        if case .object(let fields) = self { fields[name] } else { nil }
+    }
+
+    fileprivate var items: [JSONValue] { if case .array(let items) = self { items } else { [] } }
+
+    /// A number that a chart can show.
+    fileprivate var figure: Double? {
+        let number = if case .number(let number) = self { number } else { integerValue.map(Double.init) }
+        return number.flatMap { (0...1e18).contains($0) ? $0 : nil }
+    }
+}

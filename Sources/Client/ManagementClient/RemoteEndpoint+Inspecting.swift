@@ -1,0 +1,140 @@
+import Synchronization
+package import WarrenManagementModel
+
+/// Lists and details of everything but queues.
+extension RemoteEndpoint {
+    package func exchanges(_ request: ListRequest) async throws(EndpointError) -> Page<ExchangeInfo> {
+        var page: Page<ExchangeInfo> = try await list(
+            "/api/exchanges", request, what: "the list of exchanges", name: \.name, vhost: \.vhost, tag: "management")
+        // LavinMQ 2.9 lists the default exchange by its name in URLs. No broker lets a client declare that name.
+        for place in page.items.indices where page.items[place].name == "amq.default" { page.items[place].name = "" }
+        return page
+    }
+
+    /// - Throws: `notFound` if the queue or exchange does not exist.
+    package func bindings(_ scope: BindingScope) async throws(EndpointError) -> [BindingInfo] {
+        let (path, owner) =
+            switch scope {
+            case .toQueue(let id): (Self.path("queues", id) + "/bindings", Self.title("queue", id))
+            case .fromExchange(let id): (Self.path("exchanges", id) + "/bindings/source", Self.title("exchange", id))
+            case .toExchange(let id):
+                (Self.path("exchanges", id) + "/bindings/destination", Self.title("exchange", id))
+            case .all(let vhost?): ("/api/bindings/\(vhost.percentEncoded)", "vhost '\(vhost)'")
+            case .all(nil): ("/api/bindings", "every vhost")
+            }
+        return try await get(path, "the bindings of \(owner)", tag: "management")
+    }
+
+    /// One page of the client connections. Without the tag "monitoring", LavinMQ and RabbitMQ list only the user's own.
+    /// - Throws: `forbidden` without the tag monitoring.
+    package func connections(_ request: ListRequest) async throws(EndpointError) -> Page<ConnectionInfo> {
+        let page: Page<ConnectionInfo> = try await list(
+            "/api/connections", request, what: "the list of connections", name: \.name, vhost: \.vhost,
+            tag: "monitoring")
+        guard page.totalCount == 0, areStatisticsOff else { return page }
+        return request.page(of: try await trackedConnections(), name: \.name, vhost: \.vhost)
+    }
+
+    /// - Throws: `forbidden` without the tag monitoring.
+    package func channels(_ request: ListRequest) async throws(EndpointError) -> Page<ChannelInfo> {
+        var page: Page<ChannelInfo> = try await list(
+            "/api/channels", request, what: "the list of channels", name: \.name, vhost: \.vhost, tag: "monitoring")
+        page.items = await naming(page.items.map(withDrops))
+        return page
+    }
+
+    /// - Throws: `notFound` if the channel is closed, `forbidden` without the tag monitoring.
+    package func channel(name: String) async throws(EndpointError) -> ChannelInfo {
+        let path = "/api/channels/\(name.percentEncoded)"
+        let channel: ChannelInfo = try await get(path, "channel '\(name)'", tag: "monitoring")
+        return await naming([withDrops(channel)])[0]
+    }
+
+    /// The consumers of a vhost, or of all that the user may see.
+    package func consumers(vhost: String?) async throws(EndpointError) -> [ConsumerInfo] {
+        let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
+        let consumers: [ConsumerInfo] = try await get(
+            "/api/consumers\(scope)", "the list of consumers", tag: "management")
+        return await naming(try await withOneActive(consumers))
+    }
+
+    /// At most this many queues are asked for their single active consumer.
+    private static let maxDisputedQueues = 20
+
+    /// After a single active consumer was replaced, RabbitMQ 4.3 can list two as active, also after the queue is gone.
+    /// The queue knows which one is.
+    private func withOneActive(_ consumers: [ConsumerInfo]) async throws(EndpointError) -> [ConsumerInfo] {
+        let active = Dictionary(grouping: consumers.filter(\.isSingleActive).compactMap(\.queue)) { $0 }
+        var consumers = consumers
+        for id in active.filter({ $0.value.count > 1 }).keys.sorted().prefix(Self.maxDisputedQueues) {
+            do throws(EndpointError) {
+                let tag = try await queue(vhost: id.vhost, name: id.name).singleActiveConsumerTag
+                consumers = consumers.map { $0.queue == id ? $0.corrected(activeTag: tag) : $0 }
+            } catch .notFound {
+                consumers.removeAll { $0.queue == id }
+            } catch .forbidden, .notBegun {
+                // The user may not read this queue, or no URL can address it: the list stays as the broker gave it.
+            }
+        }
+        return consumers
+    }
+
+    /// The vhosts that the user may see, by name.
+    package func vhosts() async throws(EndpointError) -> [VhostInfo] {
+        let vhosts: [VhostInfo] = try await listedVhosts()
+        let closed = try await closedVhosts(among: vhosts.map(\.name))
+        let list = vhosts.sorted { $0.name < $1.name }.map { vhost in
+            var vhost = vhost
+            vhost.isClosed = closed.contains(vhost.name.exact)
+            return vhost
+        }
+        recent.withLock { $0.vhosts = (list, .now) }
+        return list
+    }
+
+    /// The vhosts that the user sees but has no permission in: with the tag "monitoring", RabbitMQ lists all vhosts.
+    /// Every vhost has a default exchange, so one request for default exchanges finds the vhosts with permission.
+    private func closedVhosts(among names: [String]) async throws(EndpointError) -> Set<ExactName> {
+        let capabilities = try await capabilities()
+        guard [.rabbitMQ, .warren].contains(capabilities.product), capabilities.user?.has(.monitoring) == true else {
+            return []
+        }
+        let path = "/api/exchanges?page=1&page_size=\(EndpointCapabilities.largestPage)&name=%5E%24&use_regex=true"
+        let open: Page<ExchangeInfo> = try await get(path, "the list of exchanges", tag: "management")
+        return open.isWhole ? Set(names.map(\.exact)).subtracting(open.items.map(\.vhost.exact)) : []
+    }
+
+    /// One page of a list. If the broker sends the whole list, the page is cut out here. `/api/exchanges/VHOST` lists
+    /// the exchanges of one vhost, but connections and channels need `/api/vhosts/VHOST/KIND`.
+    private func list<Item: Decodable & Sendable>(
+        _ path: String, _ request: ListRequest, what: String, name: (Item) -> String,
+        vhost vhostOf: (Item) -> String?, tag: String
+    ) async throws(EndpointError) -> Page<Item> {
+        var request = request
+        do throws(EndpointError) {
+            return try await page(path, request, what, name, vhostOf, tag)
+        } catch .refused(_, let reason) where request.page > 1 && reason.hasPrefix(Self.pageOutOfRange) {
+            request.page = 1
+            return try await page(path, request, what, name, vhostOf, tag)
+        }
+    }
+
+    private func page<Item: Decodable & Sendable>(
+        _ path: String, _ request: ListRequest, _ what: String, _ name: (Item) -> String,
+        _ vhostOf: (Item) -> String?, _ tag: String
+    ) async throws(EndpointError) -> Page<Item> {
+        var scoped = path
+        if let vhost = request.vhost {
+            scoped =
+                path == "/api/exchanges"
+                ? "\(path)/\(vhost.percentEncoded)"
+                : "/api/vhosts/\(vhost.percentEncoded)\(path.dropFirst("/api".count))"
+        }
+        let list: RemoteList<Item> = try await get(
+            scoped + request.query, Self.scope(request.vhost) ?? what, tag: tag)
+        switch list {
+        case .page(let page): return page
+        case .whole(let items): return request.page(of: items, name: name, vhost: vhostOf)
+        }
+    }
+}

@@ -1,0 +1,29 @@
+import Synchronization
+import WarrenManagementModel
+
+/// Answers of LavinMQ 2.9 that would be misread as RabbitMQ's.
+extension RemoteEndpoint {
+    /// The last overview, if it is LavinMQ's.
+    private var lavinMQ: Overview? { recent.withLock { $0.overview?.lavinmqVersion == nil ? nil : $0.overview } }
+
+    /// LavinMQ names no node for a queue, so the queue would look down. The node that answers has all queues.
+    func addNode(to queue: inout QueueInfo) {
+        if queue.node == nil { queue.node = lavinMQ?.node }
+    }
+
+    /// LavinMQ counts each message that no queue takes as returned, although it returns only the mandatory ones. They
+    /// count as dropped, so that no loss looks harmless.
+    func countReturnsAsDrops(in stats: inout MessageStats) {
+        guard lavinMQ != nil, stats.dropUnroutable == nil else { return }
+        (stats.dropUnroutable, stats.returnUnroutable) = (stats.returnUnroutable, nil)
+    }
+
+    /// The channel with its unroutable messages counted as in ``countReturnsAsDrops(in:)``.
+    func withDrops(_ channel: ChannelInfo) -> ChannelInfo {
+        guard var stats = channel.messageStats else { return channel }
+        countReturnsAsDrops(in: &stats)
+        var channel = channel
+        channel.messageStats = stats
+        return channel
+    }
+}

@@ -1,0 +1,22 @@
+import NIOHTTP1
+package import WarrenManagementModel
+
+/// Mirrors of classic queues: RabbitMQ 3, and Warren.
+extension RemoteEndpoint: MirrorSynchronising {
+    /// Begins to copy the queue's messages to the mirrors that lack them.
+    package func synchroniseMirrors(vhost: String, queue: String) async throws(EndpointError) {
+        try await act("sync", on: QueueID(vhost: vhost, name: queue))
+    }
+
+    /// Stops the copying.
+    package func cancelSynchronisation(vhost: String, queue: String) async throws(EndpointError) {
+        try await act("cancel_sync", on: QueueID(vhost: vhost, name: queue))
+    }
+
+    private func act(_ action: String, on queue: QueueID) async throws(EndpointError) {
+        try await send(
+            Transport.Request(
+                method: .POST, path: Self.path("queues", queue) + "/actions", resource: Self.title("queue", queue),
+                doing: "synchronising", tagNeeded: "administrator", body: try Transport.encode(["action": action])))
+    }
+}

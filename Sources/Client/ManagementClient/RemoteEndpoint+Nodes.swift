@@ -1,0 +1,161 @@
+import NIOHTTP1
+import NIOSSL
+import Synchronization
+package import WarrenManagementModel
+import WarrenProxy
+
+extension RemoteEndpoint: NodeAsking {
+    /// Empty behind a tunnel or a port mapping, and for a user who is told no listeners.
+    package var neighbours: [String] { links.neighbours }
+
+    /// RabbitMQ 4.1 and later answer this health check without a login, and write no line to their log. From an older
+    /// one any answer counts.
+    package func heartbeat(of neighbour: String?) async -> Heartbeat {
+        guard let transport = links.heartbeats(to: neighbour) else { return .refused }
+        do throws(EndpointError) {
+            _ = try await transport.perform(
+                Transport.Request(method: .GET, path: "/api/health/checks/is-in-service", resource: "its health"))
+            return .answers
+        } catch {
+            return switch error {
+            case .server(503, _): .outOfService
+            case .timedOut, .cancelled, .server(504, _): .silent
+            case .unreachable, .server(502, _): .refused
+            default: .answers
+            }
+        }
+    }
+
+    /// - Throws: `forbidden` without the tag monitoring.
+    package func members(of queue: QueueID) async throws(EndpointError) -> [ReplicaStatus] {
+        let broker = known.withLock { $0 } ?? links.identity.withLock { $0 }
+        return try await ask(
+            Self.path("queues/quorum", queue) + "/status", Self.title("queue", queue),
+            over: broker?.isAtLeast(4, 3) == true ? links.status : links.slowStatus)
+    }
+
+    /// `GET /api/version` and `/api/whoami`, which are asked only once.
+    package func identity() async throws(EndpointError) -> EndpointCapabilities {
+        if let known = links.identity.withLock({ $0 }) { return known }
+        var overview = Overview()
+        do throws(EndpointError) {
+            overview.rabbitmqVersion = try await ask("/api/version", "its version", over: links.status) as String
+        } catch .notFound {
+            // RabbitMQ 3 names its release only in the overview.
+        }
+        var identity = EndpointCapabilities(remote: overview)
+        identity.user = try await ask("/api/whoami", "the user", over: links.status)
+        links.identity.withLock { $0 = identity }
+        return identity
+    }
+
+    /// From `ra_metrics`, at the named addresses or else at the usual port of the endpoint's host.
+    package func quorumQueues() async -> [QueueID] {
+        if let known = links.quorumQueues.withLock({ $0 }) { return known }
+        let found = await scraper.quorumQueues()
+        if !found.isEmpty { links.quorumQueues.withLock { $0 = found } }
+        return found
+    }
+
+    /// `GET /api/nodes?disable_stats=true`.
+    package func bareNodes() async throws(EndpointError) -> [NodeInfo] {
+        try await ask("/api/nodes?disable_stats=true", "the list of nodes", over: links.slowStatus)
+    }
+
+    private func ask<Value: Decodable>(_ path: String, _ resource: String, over link: Transport)
+        async throws(EndpointError) -> Value
+    {
+        let request = Transport.Request(method: .GET, path: path, resource: resource, tagNeeded: "monitoring")
+        return try Transport.decode(try await link.perform(request), what: resource)
+    }
+
+    /// The answer has 5 kB for each quorum queue.
+    package func terms(on node: String) async -> [QueueID: Int]? {
+        await readings(.raft, on: [node]).first?.terms
+    }
+
+    /// Only the queues of the vhosts that were open to the user when they were last listed.
+    package func depths(on nodes: [String]) async -> [QueueCounts.Entry]? {
+        let readings = await readings(.counts, on: nodes)
+        return readings.isEmpty ? nil : QueueCounts(readings).entries
+    }
+
+    private func readings(_ family: MetricsReader.Family, on nodes: [String]) async -> [MetricsScraper.NodeMetrics] {
+        // Neither can be asked for now: they may hang.
+        let (overview, vhosts) = recent.withLock { ($0.overview, $0.vhosts?.list) }
+        guard let overview, let vhosts, !scraper.addresses.isOff else { return [] }
+        let open = Set(vhosts.filter { !$0.isClosed }.map(\.name.exact))
+        return await scraper.readings(family, on: nodes, overview, vhosts: open)
+    }
+}
+
+/// The connections for heartbeats and for the status of quorum queues.
+final class NodeLinks: Sendable {
+    private static let heartbeatLimits = RemoteLimits(
+        connectTimeout: Heartbeat.limit, requestTimeout: Heartbeat.limit, maxReplySize: RemoteLimits.maxErrorBodySize)
+    /// Enough for three silent members of seven.
+    private static let statusTime = Duration.seconds(8)
+    /// Enough for two silent members before 4.3.
+    private static let slowStatusTime = Duration.seconds(28)
+    private static let maxNeighbours = 64
+
+    let status: Transport
+    /// For the requests that wait longer for a silent node.
+    let slowStatus: Transport
+    let identity = Mutex<EndpointCapabilities?>(nil)
+    let quorumQueues = Mutex<[QueueID]?>(nil)
+    private let own: Transport
+    private let others = Mutex<[String: Transport]>([:])
+    private let tls: TLSConfiguration
+    private let proxies: ProxyRules
+
+    init(
+        _ url: EndpointURL, credentials: Credentials, tls: TLSConfiguration, proxy: ProxyServer?, proxies: ProxyRules,
+        obstacle: @escaping RemoteEndpoint.Obstacle
+    ) {
+        func link(waiting time: Duration) -> Transport {
+            var limits = RemoteLimits(connectTimeout: Heartbeat.limit, requestTimeout: time)
+            // Behind a load balancer, several questions may wait at the silent node.
+            limits.connections = 16
+            return Transport(url, credentials: credentials, limits: limits, tls: tls, proxy: proxy, obstacle: obstacle)
+        }
+        (status, slowStatus) = (link(waiting: Self.statusTime), link(waiting: Self.slowStatusTime))
+        own = Transport(url, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy, obstacle: obstacle)
+        (self.tls, self.proxies) = (tls, proxies)
+    }
+
+    var neighbours: [String] { others.withLock { $0.keys.sorted() } }
+
+    func heartbeats(to neighbour: String?) -> Transport? {
+        guard let neighbour else { return own }
+        return others.withLock { $0[neighbour] }
+    }
+
+    /// Adds the nodes of an overview. A node that is down has no listeners, so none is forgotten.
+    func learn(_ overview: Overview) {
+        let url = own.url
+        let scheme = url.isEncrypted ? "https" : "http"
+        let listeners = overview.listeners.filter { $0.protocol == scheme }
+        // Otherwise a tunnel or a port mapping is in between, and the broker's own ports lead somewhere else.
+        guard listeners.contains(where: { $0.node == overview.node && $0.port == url.port }) else { return }
+        for listener in listeners.prefix(Self.maxNeighbours) where listener.node != overview.node {
+            guard let node = listener.node, let port = listener.port, let host = listener.hosts(seenFrom: url).first,
+                let address = try? EndpointURL("\(scheme)://\(host):\(port)\(url.path)"),
+                address.user == nil, address.path == url.path, heartbeats(to: node)?.url != address
+            else { continue }
+            do {
+                let proxy = try proxies.proxy(for: address.hostName, isEncrypted: url.isEncrypted)
+                let link = Transport(
+                    address, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy,
+                    obstacle: own.obstacle)
+                others.withLock { if $0[node] != nil || $0.count < Self.maxNeighbours { $0[node] = link } }
+            } catch {
+                // The proxy for this host is misconfigured: the node has no heartbeat, and the console says so.
+            }
+        }
+    }
+
+    func close() {
+        for transport in [status, slowStatus, own] + others.withLock({ Array($0.values) }) { transport.shutdown() }
+    }
+}

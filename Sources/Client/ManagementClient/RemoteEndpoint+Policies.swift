@@ -1,0 +1,97 @@
+import NIOHTTP1
+package import WarrenManagementModel
+
+/// The policies of the vhosts.
+extension RemoteEndpoint {
+    /// - Throws: `notFound` if the vhost does not exist, `forbidden` without the tag policymaker.
+    package func policies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] {
+        let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
+        let resource = Self.scope(vhost) ?? "the list of policies"
+        let policies: [PolicyInfo] = try await get("/api/policies\(scope)", resource, tag: "policymaker")
+        return policies.sorted { ($0.vhost, $0.name) < ($1.vhost, $1.name) }
+    }
+
+    /// Empty if the broker does not know the path.
+    /// - Throws: After every other failure: a missing operator policy would hide a limit.
+    package func operatorPolicies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] {
+        let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
+        let policies: [PolicyInfo]
+        do throws(EndpointError) {
+            policies = try await get("/api/operator-policies\(scope)", "the operator's policies", tag: "management")
+        } catch .notFound {
+            return []
+        }
+        return policies.sorted { ($0.vhost, $0.name) < ($1.vhost, $1.name) }.map { policy in
+            var policy = policy
+            policy.isOperator = true
+            return policy
+        }
+    }
+
+    /// Every queue in one reply. For 10,000 queues RabbitMQ needs a third of the time of the list with statistics, and
+    /// a tenth of the time of reading page by page.
+    package func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
+        let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
+        return try await get(
+            "/api/queues\(scope)?disable_stats=true", Self.scope(vhost) ?? "the list of queues", tag: "management")
+    }
+
+    /// The queues that hold messages, with four fields each.
+    package func queueContents(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
+        let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
+        let queues: [QueueInfo] = try await get(
+            "/api/queues\(scope)?columns=vhost,name,messages,message_bytes,message_bytes_persistent",
+            Self.scope(vhost) ?? "the list of queues", tag: "management")
+        return queues.filter { $0.messages ?? 0 > 0 }
+    }
+
+    /// - Throws: `refused` if the broker rejects the definition, `forbidden` without the tag policymaker.
+    package func setPolicy(_ policy: PolicyInfo) async throws(EndpointError) {
+        do throws(EndpointError) {
+            try await send(
+                Transport.Request(
+                    method: .PUT, path: Self.path("policies", policy.id), resource: Self.title("policy", policy.id),
+                    doing: "setting", tagNeeded: "policymaker", body: try Transport.encode(SetPolicyBody(policy))))
+        } catch .refused(let resource, let reason) {
+            // RabbitMQ escapes HTML characters in this reply (`escape_html_tags`).
+            throw .refused(resource, reason: reason.withoutEscapes)
+        }
+    }
+
+    /// - Throws: `notFound` if the policy does not exist, `forbidden` without the tag policymaker.
+    package func clearPolicy(vhost: String, name: String) async throws(EndpointError) {
+        let id = ObjectID(vhost: vhost, name: name)
+        try await send(
+            Transport.Request(
+                method: .DELETE, path: Self.path("policies", id), resource: Self.title("policy", id),
+                doing: "clearing", tagNeeded: "policymaker"))
+    }
+}
+
+/// The body of `PUT /api/policies/VHOST/NAME`.
+struct SetPolicyBody: Encodable {
+    var pattern: String
+    var appliesTo: String
+    var priority: Int
+    var definition: [String: JSONValue]
+
+    init(_ policy: PolicyInfo) {
+        pattern = policy.pattern
+        appliesTo = policy.appliesTo
+        priority = policy.priority
+        definition = policy.definition
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case pattern, priority, definition
+        case appliesTo = "apply-to"
+    }
+}
+
+extension String {
+    var withoutEscapes: String {
+        split(separator: "&lt;", omittingEmptySubsequences: false).joined(separator: "<")
+            .split(separator: "&gt;", omittingEmptySubsequences: false).joined(separator: ">")
+            .split(separator: "&amp;", omittingEmptySubsequences: false).joined(separator: "&")
+    }
+}

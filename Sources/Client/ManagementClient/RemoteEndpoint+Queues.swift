@@ -1,0 +1,83 @@
+import Synchronization
+package import WarrenManagementModel
+
+/// The list of queues: the one list that the broker itself sorts.
+extension RemoteEndpoint {
+    /// One page of the queues, sorted and filtered by the broker. If the page does not exist any more, because queues
+    /// were deleted meanwhile, this returns the first page.
+    ///
+    /// RabbitMQ answers 500 to a sorted list while two nodes have statistics of the same queue, as after a change of
+    /// its leader (seen on 3.10.8, 4.0.5 and 4.3.6). The page is then unsorted (``Page/isUnsorted``).
+    package func queues(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
+        let capabilities = try await capabilities()
+        guard request.withStatistics, areStatisticsOff else { return try await queues(request, capabilities) }
+        var totals = request
+        totals.withStatistics = false
+        var page = try await queues(totals, capabilities)
+        try await addSettings(to: &page, of: request)
+        return page
+    }
+
+    private func queues(
+        _ request: QueuePageRequest, _ capabilities: EndpointCapabilities
+    ) async throws(EndpointError) -> Page<QueueInfo> {
+        var request = request
+        if !capabilities.listsWithoutStatistics { request.withStatistics = true }
+        if capabilities.product == .rabbitMQ { request = request.readingLetters }
+        if capabilities.product == .warren, request.usesRegex {
+            // The expressions of Warren's API match bytes, not letters, so its whole list is filtered here.
+            return try request.page(of: try await get(request.scope, Self.listTitle(request), tag: "management"))
+        }
+        guard let sort = request.sort else { return try await existingPage(request) }
+        if let failed = failedSorts.withLock({ $0[sort] }), .now - failed < Self.sortRetry {
+            return try await unsortedPage(request)
+        }
+        do throws(EndpointError) {
+            return try await existingPage(request)
+        } catch .server(status: 500, _) {
+            let page = try await unsortedPage(request)
+            failedSorts.withLock { $0[sort] = .now }
+            return page
+        }
+    }
+
+    /// Time until a failed sort is tried again: the broker logs a crash report at each failure.
+    private static let sortRetry: Duration = .seconds(60)
+
+    /// How RabbitMQ begins its refusal of a page past the end (`page_out_of_range`).
+    static let pageOutOfRange = "Page out of range"
+
+    private static func listTitle(_ request: QueuePageRequest) -> String {
+        scope(request.vhost) ?? "the list of queues"
+    }
+
+    private func unsortedPage(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
+        var simpler = request
+        simpler.sort = nil
+        simpler.descending = false
+        var page = try await existingPage(simpler)
+        page.isUnsorted = true
+        return page
+    }
+
+    private func existingPage(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
+        do throws(EndpointError) {
+            return try await page(request)
+        } catch .refused(_, let reason) where request.page > 1 && reason.hasPrefix(Self.pageOutOfRange) {
+            var first = request
+            first.page = 1
+            return try await page(first)
+        }
+    }
+
+    private func page(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
+        let list: RemoteList<QueueInfo> = try await get(request.path, Self.listTitle(request), tag: "management")
+        var page: Page<QueueInfo>
+        switch list {
+        case .page(let listed): page = listed
+        case .whole(let queues): page = try request.page(of: queues)
+        }
+        for place in page.items.indices where page.items[place].node == nil { addNode(to: &page.items[place]) }
+        return page
+    }
+}

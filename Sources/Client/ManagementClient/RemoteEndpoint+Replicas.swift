@@ -1,0 +1,55 @@
+import NIOHTTP1
+package import WarrenManagementModel
+
+/// Replicas of quorum queues: RabbitMQ since 3.13, and Warren.
+extension RemoteEndpoint: ReplicaInspecting {
+    private struct ReplicaBody: Encodable {
+        let node: String
+    }
+
+    /// The members of a quorum queue's group.
+    /// - Throws: `EndpointError.notFound` also if the broker does not know this request (RabbitMQ before 3.13).
+    package func replicas(vhost: String, queue: String) async throws(EndpointError) -> [ReplicaStatus] {
+        try await get(Self.path(vhost, queue) + "/status", Self.title(vhost, queue), tag: "monitoring")
+    }
+
+    /// Adds a member on a node.
+    package func addReplica(vhost: String, queue: String, node: String) async throws(EndpointError) {
+        try await change(.POST, vhost, queue, "/replicas/add", node)
+    }
+
+    /// Removes the member on a node.
+    package func removeReplica(vhost: String, queue: String, node: String) async throws(EndpointError) {
+        try await change(.DELETE, vhost, queue, "/replicas/delete", node)
+    }
+
+    /// Moves the leader to the member on a node. RabbitMQ's HTTP API has no such request.
+    package func transferLeader(vhost: String, queue: String, to node: String) async throws(EndpointError) {
+        try await change(.PUT, vhost, queue, "/leader", node)
+    }
+
+    /// Moves leaders of quorum queues until no node leads many more than another. RabbitMQ continues after this has
+    /// returned. RabbitMQ 3 also moves mirrored classic queues, which may lose messages.
+    /// - Throws: `forbidden` without the tag administrator.
+    package func rebalanceLeaders() async throws(EndpointError) {
+        try await send(
+            Transport.Request(
+                method: .POST, path: "/api/rebalance/queues", resource: "the queues' leaders", doing: "moving",
+                tagNeeded: "administrator"))
+    }
+
+    private func change(
+        _ method: HTTPMethod, _ vhost: String, _ queue: String, _ what: String, _ node: String
+    ) async throws(EndpointError) {
+        try await send(
+            Transport.Request(
+                method: method, path: Self.path(vhost, queue) + what, resource: Self.title(vhost, queue),
+                doing: "changing", tagNeeded: "administrator", body: try Transport.encode(ReplicaBody(node: node))))
+    }
+
+    private static func path(_ vhost: String, _ queue: String) -> String {
+        "/api/queues/quorum/\(vhost.percentEncoded)/\(queue.percentEncoded)"
+    }
+
+    private static func title(_ vhost: String, _ queue: String) -> String { "queue '\(queue)' in vhost '\(vhost)'" }
+}

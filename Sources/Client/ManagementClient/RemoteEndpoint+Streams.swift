@@ -1,0 +1,42 @@
+package import WarrenManagementModel
+
+extension RemoteEndpoint: StreamInspecting {
+    /// The streams, with their clients where the broker has the plugin `rabbitmq_stream_management`.
+    package func streams(vhost: String?) async throws(EndpointError) -> [StreamInfo] {
+        let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
+        var streams = try await queuesWithStreams(scope, Self.scope(vhost) ?? "the list of streams")
+            .filter { $0.queue.type == "stream" }.prefix(EndpointCapabilities.largestPage).map { $0 }
+        guard !streams.isEmpty,
+            let readers: [ObjectID: [StreamReader]] = try await clients("consumers", scope, \.queue),
+            let publishers: [ObjectID: [StreamPublisher]] = try await clients("publishers", scope, \.queue)
+        else { return streams }
+        for place in streams.indices {
+            streams[place].readers = await naming(readers[streams[place].queue.id] ?? [], \.connection)
+            streams[place].publishers = await naming(publishers[streams[place].queue.id] ?? [], \.connection)
+        }
+        return streams
+    }
+
+    private func queuesWithStreams(_ scope: String, _ resource: String) async throws(EndpointError) -> [StreamInfo] {
+        // LavinMQ's queues have no type to sort by.
+        guard try await capabilities().product == .rabbitMQ else {
+            return try await get("/api/queues\(scope)", resource, tag: "management")
+        }
+        // The API cannot filter by type, but "stream" is the last type in the alphabet.
+        let query = "page=1&page_size=\(EndpointCapabilities.largestPage)&sort=type&sort_reverse=true"
+        let page: Page<StreamInfo> = try await get("/api/queues\(scope)?\(query)", resource, tag: "management")
+        return page.items
+    }
+
+    /// The clients of each stream; nil if the broker does not know the path.
+    private func clients<Client: Decodable & Sendable>(
+        _ kind: String, _ scope: String, _ stream: (Client) -> ObjectID
+    ) async throws(EndpointError) -> [ObjectID: [Client]]? {
+        do throws(EndpointError) {
+            let all: [Client] = try await get("/api/stream/\(kind)\(scope)", "the streams' \(kind)", tag: "management")
+            return Dictionary(grouping: all, by: stream)
+        } catch .notFound {
+            return nil
+        }
+    }
+}

@@ -1,0 +1,118 @@
+package import WarrenManagementModel
+
+extension RemoteEndpoint: Surveying {
+    private static func query(_ series: String...) -> String {
+        "?" + series.map { "\($0)_age=\(KeptCounters.span)&\($0)_incr=\(KeptCounters.step)" }.joined(separator: "&")
+    }
+
+    /// `GET /api/queues/VHOST/NAME` with `lengths_age` and `msg_rates_age`.
+    package func queueWithPast(_ id: QueueID) async throws(EndpointError) -> (queue: QueueInfo, past: KeptCounters) {
+        let answer: QueueWithSamples = try await get(
+            Self.path("queues", id) + Self.query("lengths", "msg_rates"), Self.title("queue", id), tag: "management")
+        var queue = answer.queue
+        if let consumers = queue.consumerDetails { queue.consumerDetails = await naming(consumers) }
+        return (queue, answer.samples.counters)
+    }
+
+    /// `GET /api/channels/NAME` with `msg_rates_age`.
+    package func past(ofChannel name: String) async throws(EndpointError) -> KeptCounters {
+        try await past("/api/channels/\(name.percentEncoded)", "channel '\(name)'", tag: "monitoring")
+    }
+
+    /// `GET /api/vhosts/NAME` with `msg_rates_age`.
+    package func past(ofVhost name: String) async throws(EndpointError) -> KeptCounters {
+        try await past("/api/vhosts/\(name.percentEncoded)", "vhost '\(name)'", tag: "administrator")
+    }
+
+    private func past(_ path: String, _ resource: String, tag: String) async throws(EndpointError) -> KeptCounters {
+        (try await get(path + Self.query("msg_rates"), resource, tag: tag) as Samples).counters
+    }
+
+    /// `GET /api/connections/username/NAME`.
+    package func connections(ofUser name: String) async throws(EndpointError) -> [ConnectionInfo] {
+        do throws(EndpointError) {
+            return try await get(
+                "/api/connections/username/\(name.percentEncoded)", "the connections of user '\(name)'",
+                tag: "monitoring")
+        } catch .notFound, .notBegun {
+            // The user has no connection or a name that no URL can hold, or the broker is older than this path.
+            return []
+        }
+    }
+
+    /// `GET /api/user-limits`.
+    package func userLimits() async throws(EndpointError) -> [LimitInfo] {
+        struct Limits: Decodable {
+            let user: String
+            let value: [String: Int]
+        }
+        let users: [Limits] = try await get("/api/user-limits", "the limits of users", tag: "administrator")
+        return users.flatMap { user in user.value.map { LimitInfo(owner: user.user, name: $0.key, value: $0.value) } }
+    }
+
+    /// `GET /api/stream/consumers`.
+    package func streamReaders() async throws(EndpointError) -> [StreamReader]? { try await streamClients("consumers") }
+
+    /// `GET /api/stream/publishers`.
+    package func streamPublishers() async throws(EndpointError) -> [StreamPublisher]? {
+        try await streamClients("publishers")
+    }
+
+    private func streamClients<Client: Decodable & Sendable>(_ kind: String) async throws(EndpointError) -> [Client]? {
+        do throws(EndpointError) {
+            return try await get("/api/stream/\(kind)", "the \(kind) of streams", tag: "management")
+        } catch .notFound {
+            return nil
+        }
+    }
+}
+
+private struct QueueWithSamples: Decodable {
+    let queue: QueueInfo
+    let samples: Samples
+
+    init(from decoder: any Decoder) throws {
+        (queue, samples) = (try QueueInfo(from: decoder), try Samples(from: decoder))
+    }
+}
+
+/// The `samples` in the `…_details` of an object and of its `message_stats`.
+private struct Samples: Decodable {
+    private struct Details: Decodable {
+        struct Sample: Decodable { let sample, timestamp: Int }
+
+        let samples: [Sample]
+    }
+
+    private struct Name: CodingKey {
+        let stringValue: String
+        var intValue: Int? { nil }
+
+        init(stringValue: String) { self.stringValue = stringValue }
+        init?(intValue: Int) { nil }
+    }
+
+    private static let levels = ["messages", "messages_ready", "messages_unacknowledged"]
+    private static let counts = [
+        "publish", "confirm", "deliver_get", "deliver_no_ack", "get_no_ack", "get_empty", "ack", "redeliver",
+        "drop_unroutable", "return_unroutable",
+    ]
+
+    let counters: KeptCounters
+
+    init(from decoder: any Decoder) throws {
+        let object = try decoder.container(keyedBy: Name.self)
+        let stats = try? object.nestedContainer(keyedBy: Name.self, forKey: Name(stringValue: "message_stats"))
+        var found: [String: [Details.Sample]] = [:]
+        for (container, names) in [(object, Self.levels), (stats, Self.counts)] {
+            for name in names {
+                // A figure without samples has no past, which the diagnosis reports.
+                found[name] = try? container?.decode(Details.self, forKey: Name(stringValue: name + "_details")).samples
+            }
+        }
+        // The levels of a queue are one step ahead of its counters, with a time that has not come yet.
+        let newest = found.values.compactMap(\.first?.timestamp)
+        let now = Set(newest).count > 1 ? newest.min() : newest.first.map { stats == nil ? $0 &- 1 : $0 }
+        counters = KeptCounters(figures: found.mapValues { $0.drop { $0.timestamp > now ?? .max }.map(\.sample) })
+    }
+}

@@ -1,0 +1,58 @@
+import NIOHTTP1
+package import WarrenManagementModel
+
+/// Requests that only another Warren answers: faults, and the timeline of its cluster.
+extension RemoteEndpoint: FaultInjecting, TimelineRecording {
+    private static let faultsPath = "/api/warren/faults"
+    private static let timelinePath = "/api/warren/timeline"
+
+    /// - Throws: `forbidden` without the tag administrator.
+    package func faults() async throws(EndpointError) -> FaultState {
+        try await get(Self.faultsPath, "the faults", tag: "administrator")
+    }
+
+    /// - Throws: `forbidden` without the tag administrator.
+    package func inject(_ fault: Fault) async throws(EndpointError) {
+        try await send(
+            Transport.Request(
+                method: .POST, path: Self.faultsPath, resource: fault.description, doing: "carrying out",
+                tagNeeded: "administrator", body: try Transport.encode(fault)))
+    }
+
+    /// Chooses the queues whose confirms are recorded.
+    package func watch(_ queues: [QueueID]) async throws(EndpointError) {
+        try await send(
+            Transport.Request(
+                method: .PUT, path: "/api/warren/watch", resource: "the watch", doing: "changing",
+                body: try Transport.encode(queues)))
+    }
+
+    /// - Throws: `forbidden` without the tag monitoring.
+    package func timeline(seconds: Int) async throws(EndpointError) -> ClusterTimeline {
+        try await get("\(Self.timelinePath)?seconds=\(seconds)", "the timeline", tag: "monitoring")
+    }
+
+    /// Why a Warren refuses a path; nil if the Warren answers.
+    private func refusal(of path: String) async throws(EndpointError) -> EndpointError? {
+        do throws(EndpointError) {
+            _ = try await perform(Transport.Request(method: .GET, path: path, resource: "its capabilities"))
+            return nil
+        } catch {
+            switch error {
+            case .unreachable, .noManagement, .timedOut, .unauthorized, .cancelled, .throttled: throw error
+            case .notFound, .refused, .notBegun, .forbidden, .server, .malformed, .notRecorded: return error
+            }
+        }
+    }
+
+    /// Finds out which of its optional features a Warren has.
+    func probe(_ capabilities: EndpointCapabilities) async throws(EndpointError) -> EndpointCapabilities {
+        guard capabilities.product == .warren else { return capabilities }
+        var capabilities = capabilities
+        // Earlier versions of Warren do not know the path. After any other error, policies may exist.
+        capabilities.hasPolicies = if case .notFound? = try await refusal(of: "/api/policies") { false } else { true }
+        capabilities.injectsFaults = try await refusal(of: Self.faultsPath) == nil
+        capabilities.recordsTimeline = try await refusal(of: Self.timelinePath + "?seconds=1") == nil
+        return capabilities
+    }
+}

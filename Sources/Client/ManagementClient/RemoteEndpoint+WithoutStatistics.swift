@@ -1,0 +1,120 @@
+import NIOHTTP1
+import Synchronization
+package import WarrenManagementModel
+
+/// What RabbitMQ still tells with `management.disable_stats` or `management_agent.disable_metrics_collector`. Its usual
+/// answers then lack the counts of queues and the alarms of nodes, and without the collector it lists no connection.
+extension RemoteEndpoint {
+    /// The policies of the listed queues are read again after this time.
+    private static let settingsLifetime: Duration = .seconds(30)
+    /// With more users than this, connections are not listed: each user is one request.
+    private static let maxUsers = 50
+
+    /// Whether the last overview said so.
+    var areStatisticsOff: Bool { recent.withLock { $0.overview?.statisticsDisabled == true } }
+
+    /// Adds the counts to a queue that was read by itself.
+    func addCounts(to queue: inout QueueInfo, title: String) async throws(EndpointError) {
+        let totals: QueueInfo = try await get(
+            Self.path("queues", queue.id) + "?enable_queue_totals=true", title, tag: "management")
+        (queue.messages, queue.messagesReady) = (totals.messages, totals.messagesReady)
+        queue.messagesUnacknowledged = totals.messagesUnacknowledged
+    }
+
+    /// Adds what the list with counts leaves out: the policies of classic queues, the members of streams, and the queues
+    /// that cannot be asked for their counts because their node is down (RabbitMQ 4.3.6).
+    func addSettings(to page: inout Page<QueueInfo>, of request: QueuePageRequest) async throws(EndpointError) {
+        var queues = page.items
+        let (vhost, listed) = (request.vhost, Set(queues.map(\.id)))
+        let isAll = page.isWhole && request.nameFilter.isEmpty
+        let settings: [QueueID: QueueInfo]
+        // Only a new list tells whether a missing queue was deleted.
+        if let last = recent.withLock({ $0.settings }), last.vhost === vhost, .now - last.at < Self.settingsLifetime,
+            !isAll || last.queues.keys.allSatisfy(listed.contains)
+        {
+            settings = last.queues
+        } else {
+            let all = Dictionary(try await everyQueue(vhost: vhost).map { ($0.id, $0) }) { $1 }
+            recent.withLock { $0.settings = (all, vhost, .now) }
+            settings = all
+        }
+        for place in queues.indices where queues[place].effectivePolicyDefinition == nil {
+            guard let known = settings[queues[place].id] else { continue }
+            queues[place].effectivePolicyDefinition = known.effectivePolicyDefinition
+            queues[place].operatorPolicy = known.operatorPolicy
+            queues[place].members = queues[place].members ?? known.members
+        }
+        if isAll { queues += settings.values.filter { !listed.contains($0.id) }.sorted { $0.id < $1.id } }
+        let isUnsorted = page.isUnsorted
+        page = page.replacingItems(by: queues)
+        page.isUnsorted = isUnsorted
+    }
+
+    /// Adds the alarms to the nodes that run, from the health check. If the broker has no such check, they stay unknown.
+    func addAlarms(to nodes: inout [NodeInfo]) async throws(EndpointError) {
+        guard let alarms = try await alarms() else { return }
+        for place in nodes.indices where nodes[place].running != false { nodes[place].take(alarms) }
+    }
+
+    /// `GET /api/health/checks/alarms`.
+    package func alarmedNodes() async throws(EndpointError) -> [NodeInfo] {
+        let alarms = try await alarms() ?? []
+        return Set(alarms.map(\.node)).sorted().map { name in
+            var node = NodeInfo(name: name)
+            node.take(alarms)
+            return node
+        }
+    }
+
+    /// Nil if the broker has no such check, or if it fails and names no alarm.
+    private func alarms() async throws(EndpointError) -> [AlarmCheck.Alarm]? {
+        var request = Transport.Request(
+            method: .GET, path: "/api/health/checks/alarms", resource: "the alarms", tagNeeded: "management")
+        request.answeringStatus = 503
+        do throws(EndpointError) {
+            let check: AlarmCheck = try Transport.decode(try await perform(request), what: request.resource)
+            return check.status == "ok" ? [] : check.alarms
+        } catch .notFound {
+            return nil
+        }
+    }
+
+    /// The connections that the broker tracks for its limits on users: only their names, vhosts, users and nodes. Only
+    /// an administrator may list the users; any other user gets its own connections.
+    func trackedConnections() async throws(EndpointError) -> [ConnectionInfo] {
+        guard let user = try await capabilities().user else { return [] }
+        var users = [Named(name: user.name)]
+        if user.has(.administrator) { users = try await get("/api/users", "the list of users", tag: "administrator") }
+        guard users.count <= Self.maxUsers else {
+            throw .refused(
+                "the list of connections",
+                reason: "its statistics are off, and its \(users.count) users are too many to ask for one by one")
+        }
+        var connections: [ConnectionInfo] = []
+        for user in users { connections += try await self.connections(ofUser: user.name) }
+        return connections
+    }
+}
+
+private struct Named: Decodable {
+    let name: String
+}
+
+/// The answer of `/api/health/checks/alarms`.
+private struct AlarmCheck: Decodable {
+    struct Alarm: Decodable {
+        let node: String
+        let resource: String
+    }
+
+    let status: String
+    let alarms: [Alarm]?
+}
+
+extension NodeInfo {
+    fileprivate mutating func take(_ alarms: [AlarmCheck.Alarm]) {
+        let resources = alarms.filter { $0.node == name }.map(\.resource)
+        // "disk" in 3.10, "disk space" in 4.3.
+        (memAlarm, diskFreeAlarm) = (resources.contains("memory"), resources.contains { $0.hasPrefix("disk") })
+    }
+}

@@ -1,0 +1,246 @@
+import NIOCore
+import NIOHTTP1
+import Synchronization
+package import WarrenManagementModel
+package import WarrenProxy
+
+/// A management HTTP API on another process or machine: RabbitMQ 3.10 to 4.x, LavinMQ or another Warren.
+///
+/// ```swift
+/// let url = try EndpointURL("http://localhost:15672")
+/// let endpoint = try RemoteEndpoint(url, credentials: Credentials(for: url, environment: environment))
+/// let overview = try await endpoint.overview()
+/// await endpoint.shutdown()
+/// ```
+///
+/// At most two reads and two changes are in flight; more wait. Redirects are not followed, so credentials reach no
+/// other origin.
+package final class RemoteEndpoint: Inspecting, Administering {
+    /// Returns why no request may be sent now, such as a tunnel that is down; nil if there is no such reason.
+    package typealias Obstacle = @Sendable () -> String?
+
+    /// Where it is, without userinfo.
+    package let address: String
+    let transport: Transport
+    let scraper: MetricsScraper
+    let links: NodeLinks
+    let recent = Mutex(Recent())
+    let known = Mutex<EndpointCapabilities?>(nil)
+    /// Those of the nodes that ran at the last list.
+    private let releases = Mutex<Set<String>?>(nil)
+    /// The last reply of each type, with the hash of its body. Types that are not asked for again are soon dropped.
+    private let decoded = Mutex<[ObjectIdentifier: (hash: Int, value: any Sendable, at: ContinuousClock.Instant)]>([:])
+    let clients = ClientDirectory()
+    /// The fields that the broker failed to sort queues by, and when.
+    let failedSorts = Mutex<[QueueSortField: ContinuousClock.Instant]>([:])
+
+    /// An endpoint; nothing is sent yet.
+    ///
+    /// - Throws: ``ConfigurationError/insecure(address:)`` for plain http beyond loopback unless `allowInsecure`,
+    ///   ``ConfigurationError/unreadable(file:)`` for a file of `tls`, and ``ConfigurationError/proxy(_:)``.
+    package init(
+        _ url: EndpointURL, credentials: Credentials, limits: RemoteLimits = RemoteLimits(),
+        metrics: MetricsAddresses = .listeners,
+        allowInsecure: Bool = false, tls: ClientTLSFiles = ClientTLSFiles(), proxies: ProxyRules = .environment,
+        obstacle: @escaping Obstacle = { nil }
+    ) throws(ConfigurationError) {
+        guard url.isEncrypted || proxies.isPrivate(url.hostName) || allowInsecure else {
+            throw .insecure(address: url.address)
+        }
+        address = url.address
+        let tls = try tls.configuration()
+        let proxy: ProxyServer?
+        do { proxy = try proxies.proxy(for: url.hostName, isEncrypted: url.isEncrypted) } catch { throw .proxy(error) }
+        transport = Transport(url, credentials: credentials, limits: limits, tls: tls, proxy: proxy, obstacle: obstacle)
+        scraper = MetricsScraper(metrics, management: url, tls: tls, proxies: proxies, obstacle: obstacle)
+        links = NodeLinks(url, credentials: credentials, tls: tls, proxy: proxy, proxies: proxies, obstacle: obstacle)
+    }
+
+    /// The proxy that the requests take; nil if they take none.
+    package var proxy: ProxyServer? { transport.proxy }
+
+    package var obstacle: Obstacle { transport.obstacle }
+
+    /// Ends all requests and closes the connections. The endpoint cannot be used afterwards.
+    package func shutdown() async {
+        scraper.close()
+        links.close()
+        transport.shutdown()
+    }
+
+    /// What it is and what it can do: asked once, and again after the connection was lost or the
+    /// releases of the nodes have changed.
+    package func capabilities() async throws(EndpointError) -> EndpointCapabilities {
+        if let capabilities = known.withLock({ $0 }) { return capabilities }
+        var capabilities = try await probe(EndpointCapabilities(remote: try await firstOverview()))
+        capabilities.user = try await user()
+        known.withLock { $0 = capabilities }
+        return capabilities
+    }
+
+    /// The first request to an address that a user typed: any kind of server may listen there.
+    private func firstOverview() async throws(EndpointError) -> Overview {
+        let reason: String
+        do throws(EndpointError) {
+            let overview = try await overview()
+            if overview.namesBroker { return overview }
+            reason = "it answers with something else"
+        } catch {
+            switch error {
+            case .notFound: reason = "a web server answers, which has no /api/overview"
+            case .refused(_, let text): reason = text
+            case .malformed(let what): reason = what
+            case .server(300..<400, let text): reason = text
+            default: throw error
+            }
+        }
+        throw .noManagement(address, reason: reason)
+    }
+
+    /// The logged-in user; `nil` where the broker does not say.
+    private func user() async throws(EndpointError) -> EndpointUser? {
+        do throws(EndpointError) {
+            return try await get("/api/whoami", "the user", tag: "management")
+        } catch .notFound {
+            return nil
+        } catch .malformed {
+            return nil
+        }
+    }
+
+    /// The broker at a glance.
+    package func overview() async throws(EndpointError) -> Overview {
+        var overview: Overview = try await get("/api/overview", "the overview", tag: "management")
+        recent.withLock { $0.overview = overview }
+        links.learn(overview)
+        countReturnsAsDrops(in: &overview.messageStats)
+        return overview
+    }
+
+    /// The overview of the first of several endpoints that answers, such as the nodes of a cluster, and the place of that
+    /// endpoint.
+    package static func firstOverview(
+        of endpoints: [RemoteEndpoint]
+    ) async throws(EndpointError) -> (place: Int, overview: Overview) {
+        var failure = EndpointError.unreachable("the broker", reason: "no address is known")
+        for (place, endpoint) in endpoints.enumerated() {
+            do throws(EndpointError) {
+                return (place, try await endpoint.overview())
+            } catch .timedOut(let address, _) {
+                // `timedOut` means that a change may have been made. This was only a question.
+                failure = .unreachable(address, reason: "no answer in time")
+            } catch let error where error.isUnanswered {
+                failure = error
+            }
+        }
+        throw failure
+    }
+
+    /// - Throws: `forbidden` without the tag monitoring.
+    package func nodes() async throws(EndpointError) -> [NodeInfo] {
+        var nodes: [NodeInfo] = try await get("/api/nodes", "the list of nodes", tag: "monitoring")
+        if areStatisticsOff { try await addAlarms(to: &nodes) }
+        recent.withLock { $0.downNodes = nodes.filter { $0.running == false }.map(\.name) }
+        let listed = Set(nodes.compactMap(\.version))
+        if !listed.isEmpty, releases.withLock({ exchange(&$0, with: listed) }).map({ $0 != listed }) == true {
+            known.withLock { $0 = nil }
+        }
+        return nodes.sorted { $0.name < $1.name }
+    }
+
+    /// - Throws: `notFound` if the queue does not exist.
+    package func queue(vhost: String, name: String) async throws(EndpointError) -> QueueInfo {
+        let id = QueueID(vhost: vhost, name: name)
+        var queue: QueueInfo = try await get(Self.path("queues", id), Self.title("queue", id), tag: "management")
+        addNode(to: &queue)
+        if areStatisticsOff { try await addCounts(to: &queue, title: Self.title("queue", id)) }
+        if let consumers = queue.consumerDetails { queue.consumerDetails = await naming(consumers) }
+        return queue
+    }
+
+    /// - Throws: `refused` if the queue exists with other settings.
+    package func declareQueue(
+        vhost: String, name: String, settings: QueueSettings
+    ) async throws(EndpointError) {
+        try await send(
+            Transport.Request(
+                method: .PUT, path: Self.path("queues", QueueID(vhost: vhost, name: name)),
+                resource: Self.title("queue", QueueID(vhost: vhost, name: name)), doing: "declaring",
+                body: try Transport.encode(DeclareQueueBody(settings))))
+    }
+
+    /// - Throws: `refused` if `ifEmpty` finds messages or `ifUnused` finds consumers.
+    package func deleteQueue(
+        vhost: String, name: String, ifEmpty: Bool, ifUnused: Bool
+    ) async throws(EndpointError) {
+        let conditions = [ifEmpty ? "if-empty=true" : nil, ifUnused ? "if-unused=true" : nil].compactMap { $0 }
+        let query = conditions.isEmpty ? "" : "?" + conditions.joined(separator: "&")
+        try await send(
+            Transport.Request(
+                method: .DELETE, path: Self.path("queues", QueueID(vhost: vhost, name: name)) + query,
+                resource: Self.title("queue", QueueID(vhost: vhost, name: name)), doing: "deleting"))
+    }
+
+    /// Removes the ready messages of a queue. RabbitMQ does not say how many it removed.
+    /// - Throws: `notFound` if the queue does not exist.
+    package func purgeQueue(vhost: String, name: String) async throws(EndpointError) -> Int? {
+        try await send(
+            Transport.Request(
+                method: .DELETE, path: Self.path("queues", QueueID(vhost: vhost, name: name)) + "/contents",
+                resource: Self.title("queue", QueueID(vhost: vhost, name: name)), doing: "purging"))
+        return nil
+    }
+
+    // MARK: Requests
+
+    /// Names the vhost of a list in errors: the vhost may not exist, or the user may have no permission in it.
+    static func scope(_ vhost: String?) -> String? { vhost.map { "vhost '\($0)'" } }
+
+    func get<Value: Decodable & Sendable>(
+        _ path: String, _ resource: String, tag: String
+    ) async throws(EndpointError) -> Value {
+        let request = Transport.Request(method: .GET, path: path, resource: resource, tagNeeded: tag)
+        let reply = try await perform(request)
+        // An idle broker repeats its answers, and decoding a long list takes a hundred times as long as hashing it.
+        var hasher = Hasher()
+        reply.body.withUnsafeReadableBytes { hasher.combine(bytes: $0) }
+        let (type, hash) = (ObjectIdentifier(Value.self), hasher.finalize())
+        let known = decoded.withLock { $0[type] }.flatMap { $0.hash == hash ? $0.value as? Value : nil }
+        let value: Value = if let known { known } else { try Transport.decode(reply, what: resource) }
+        let now = ContinuousClock.now
+        decoded.withLock {
+            $0 = $0.filter { now - $0.value.at < .seconds(30) }
+            $0[type] = (hash, value, now)
+        }
+        return value
+    }
+
+    func send(_ request: Transport.Request) async throws(EndpointError) {
+        _ = try await perform(request)
+    }
+
+    func perform(_ request: Transport.Request) async throws(EndpointError) -> Transport.Reply {
+        if let problem = request.addressingProblem {
+            throw .notBegun(
+                [request.doing ?? "the request for", request.resource].joined(separator: " "), reason: problem)
+        }
+        do throws(EndpointError) {
+            return try await transport.perform(request)
+        } catch {
+            if error.isUnanswered || error == .unauthorized(address) { known.withLock { $0 = nil } }
+            throw error
+        }
+    }
+}
+
+extension Transport.Request {
+    /// Why the broker would apply the request to another object than its path names; nil if it would not.
+    fileprivate var addressingProblem: String? {
+        let names = path.prefix { $0 != "?" }.split(separator: "/", omittingEmptySubsequences: false).dropFirst()
+        if let problem = names.lazy.compactMap({ String($0).urlProblem }).first { return problem }
+        guard method != .GET, ["queues", "exchanges", "bindings"].contains(names.dropFirst().first) else { return nil }
+        return names.lazy.compactMap {
+            String($0).replacing("%0A", with: "\n").replacing("%0D", with: "\r").amqpProblem
+        }.first
+    }
+}

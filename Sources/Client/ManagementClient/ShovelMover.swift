@@ -1,0 +1,168 @@
+import NIOHTTP1
+package import WarrenManagementModel
+package import WarrenMessagesModel
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+/// Moves messages by a shovel inside the broker (RabbitMQ, "Dynamic Shovels"), for brokers whose AMQP listener cannot
+/// be reached from here.
+///
+/// The shovel continues when this process ends, and deletes itself when all messages are moved. It cannot select or
+/// copy messages. It never moves to an exchange, because it would lose unroutable messages. The routing key of each
+/// message becomes the name of the target, and a message with `CC` headers is copied to those queues again.
+package struct ShovelMover: MessageMoving {
+    /// Time between two checks of the shovel's progress.
+    private static let interval: Duration = .milliseconds(500)
+    /// How long a shovel may move nothing before it is deleted.
+    private static let patience: Duration = .seconds(60)
+
+    private let endpoints: [RemoteEndpoint]
+
+    /// A mover that asks the first of these endpoints that answers.
+    package init(endpoints: [RemoteEndpoint]) { self.endpoints = endpoints }
+
+    /// Moves messages; see ``MessageMoving``.
+    /// - Throws: If a shovel cannot carry out the order, if the broker has no shovel plugin, or if it refuses.
+    package func move(
+        _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
+    ) async throws(EndpointError) -> MoveTally {
+        guard case .queue(let target) = order.target, order.source == .queue, !order.holdsMessages else {
+            // To an exchange, a shovel would drop unroutable messages.
+            throw .notBegun("the move", reason: "a shovel only moves all messages, and only to a queue")
+        }
+        if let reason = try await MovePlan.read(order, at: endpoint).obstacleToShovel {
+            throw .notBegun("the move", reason: reason)
+        }
+        // The same name at every endpoint, so that there are never two shovels.
+        let name = "warren.move.\(UInt32.random(in: .min ... .max))"
+        var failure = EndpointError.unreachable("the broker", reason: "no address is known")
+        // Skips endpoints that do not answer: after a timeout below it would be unknown whether a shovel runs.
+        let (first, _) = try await RemoteEndpoint.firstOverview(of: endpoints)
+        for endpoint in endpoints[first...] {
+            do throws(EndpointError) {
+                return try await endpoint.shovel(
+                    order, to: target, as: name, every: Self.interval, patience: Self.patience, report: report)
+            } catch .unreachable(let address, let reason, let atProxy) {
+                failure = .unreachable(address, reason: reason, atProxy: atProxy)
+            }
+        }
+        throw failure
+    }
+}
+
+extension RemoteEndpoint {
+    fileprivate func shovel(
+        _ order: MoveOrder, to target: String, as name: String, every interval: Duration, patience: Duration,
+        report: @Sendable (MoveTally) -> Void
+    ) async throws(EndpointError) -> MoveTally {
+        let before = try await ready(order.from)
+        if before == 0, order.count != MoveOrder.all { return MoveTally() }
+        let id = ObjectID(vhost: order.from.vhost, name: name)
+        let path = Self.path("parameters/shovel", id)
+        do throws(EndpointError) {
+            try await sendAnyway(
+                Transport.Request(
+                    method: .PUT, path: path, resource: "a shovel", doing: "starting", tagNeeded: "policymaker",
+                    body: try Transport.encode(ShovelBody(order, to: target, ready: before))))
+        } catch .refused(_, let reason) where reason.contains("component shovel not found") {
+            throw .notBegun("the move", reason: "the broker has no shovel plugin (rabbitmq_shovel)")
+        }
+        var tally = MoveTally()
+        tally.isEstimate = true
+        do throws(EndpointError) {
+            do throws(EndpointError) {
+                try await follow(path, order, from: before, every: interval, patience: patience, &tally, report)
+            } catch .cancelled {
+                try await remove(path)
+                tally.unsure = MoveOrder.window
+            }
+        } catch {
+            tally.problem = "\(error.message); the shovel goes on by itself"
+        }
+        return tally
+    }
+
+    /// Follows a shovel until it has finished; deletes it if it moves nothing for too long.
+    private func follow(
+        _ path: String, _ order: MoveOrder, from before: Int, every interval: Duration, patience: Duration,
+        _ tally: inout MoveTally, _ report: @Sendable (MoveTally) -> Void
+    ) async throws(EndpointError) {
+        let clock = ContinuousClock()
+        var movedAt = clock.now
+        while try await exists(path) {
+            let moved = min(order.count, max(0, before - (try await ready(order.from))))
+            if moved != tally.moved { movedAt = clock.now }
+            tally.moved = moved
+            report(tally)
+            if clock.now - movedAt > patience {
+                try await remove(path)
+                tally.unsure = MoveOrder.window
+                tally.problem = "the queue has not become shorter for a minute; the broker's log may say why"
+                return
+            }
+            do { try await Task.sleep(for: interval) } catch { throw .cancelled }
+        }
+        tally.moved = min(order.count, before)
+    }
+
+    /// The number of ready messages. For a classic queue it is exact only in a reply without statistics, and RabbitMQ
+    /// 3.10 has such replies only for lists.
+    private func ready(_ id: QueueID) async throws(EndpointError) -> Int {
+        let queue = try await listedQueue(id, withStatistics: false)
+        // Limited, because a broker may send any number and the difference of two must not overflow.
+        return max(0, queue.messagesReady ?? 0)
+    }
+
+    private func exists(_ path: String) async throws(EndpointError) -> Bool {
+        do throws(EndpointError) {
+            try await send(Transport.Request(method: .GET, path: path, resource: "the shovel"))
+            return true
+        } catch .notFound {
+            return false
+        }
+    }
+
+    private func remove(_ path: String) async throws(EndpointError) {
+        do throws(EndpointError) {
+            try await sendAnyway(
+                Transport.Request(method: .DELETE, path: path, resource: "the shovel", doing: "ending"))
+        } catch .notFound {
+            // The shovel has finished and deleted itself.
+        }
+    }
+
+    /// Sends a request and waits for its reply even if the calling task is cancelled. Otherwise a shovel that was just
+    /// started, or that should be deleted, might go on unnoticed.
+    private func sendAnyway(_ request: Transport.Request) async throws(EndpointError) {
+        let failure = await Task { () async -> EndpointError? in
+            do throws(EndpointError) {
+                try await send(request)
+                return nil
+            } catch {
+                return error
+            }
+        }.value
+        if let failure { throw failure }
+    }
+}
+
+/// The body of `PUT /api/parameters/shovel/VHOST/NAME`.
+private struct ShovelBody: Encodable {
+    let value: [String: JSONValue]
+
+    init(_ order: MoveOrder, to target: String, ready: Int) {
+        // Without a host the shovel speaks to its own node, without a password (RabbitMQ, "URI Specification").
+        let uri = JSONValue.string("amqp:///\(order.from.vhost.percentEncoded)")
+        value = [
+            "src-protocol": "amqp091", "src-uri": uri, "src-queue": .string(order.from.name),
+            // All messages that are there at the start, or a number. If the number were too large, the shovel would
+            // wait.
+            "src-delete-after": order.count == MoveOrder.all ? "queue-length" : .integer(min(order.count, ready)),
+            "dest-protocol": "amqp091", "dest-uri": uri, "dest-queue": .string(target), "ack-mode": "on-confirm",
+        ]
+    }
+}

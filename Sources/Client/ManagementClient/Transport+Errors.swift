@@ -1,0 +1,149 @@
+import AsyncHTTPClient
+import NIOCore
+import NIOHTTP1
+import NIOHTTPCompression
+import NIOPosix
+import NIOSOCKS
+import WarrenManagementModel
+import WarrenPOSIX
+import WarrenProxy
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+extension Transport {
+    /// The error for a reply outside 2xx.
+    func failure(of request: Request, _ reply: Reply) -> EndpointError {
+        let reason = reason(of: reply)
+        switch reply.status {
+        case 401 where Self.isAboutLogin(reason): return .unauthorized(address)
+        // RabbitMQ answers 401, not 403, where a user it accepts lacks a tag or a vhost.
+        case 401, 403:
+            // "User not authorised to access virtual host": no tag helps.
+            return .forbidden(request.resource, tagNeeded: reason.hasSuffix("virtual host") ? nil : request.tagNeeded)
+        case 404: return .notFound(request.resource)
+        case 400, 405, 409, 412, 421, 422:
+            let what = [request.doing, request.resource].compactMap { $0 }.joined(separator: " ")
+            return .refused(what, reason: reason)
+        case 429: return .throttled(retryAfter: reply.retryAfter.flatMap(Self.wait))
+        case 300..<400: return .server(status: reply.status, reason: redirection(of: request, to: reply.location))
+        default: return .server(status: reply.status, reason: reason)
+        }
+    }
+
+    /// The error for a request that got no complete reply.
+    func endpointError(_ error: any Error, of request: Request) -> EndpointError {
+        if let unsent = error as? HTTPExchange.NotSent {
+            guard let proxy, let failure = Self.proxyFailure(unsent.cause) else {
+                return endpointError(unsent.cause, of: request)
+            }
+            return .unreachable(address, reason: proxy.explain(failure, port: url.port), atProxy: true)
+        }
+        switch error as? HTTPClientError {
+        case .cancelled?: return .cancelled
+        case .deadlineExceeded?: return .timedOut(address, after: limits.requestTimeout)
+        case .connectTimeout?: return .timedOut(address, after: limits.connectTimeout)
+        case .tlsHandshakeTimeout?: return .unreachable(address, reason: "TLS handshake timeout")
+        case .alreadyShutdown?: return .unreachable(address, reason: "the endpoint was shut down")
+        default: break
+        }
+        return switch error {
+        case _ where HTTPExchange.isClose(error): .unreachable(address, reason: EndpointError.connectionClosed)
+        case is HTTPExchange.TooLarge, NIOHTTPDecompression.DecompressionError.limit:
+            .malformed("\(request.resource) is larger than \(limits.maxReplySize) bytes")
+        case is NIOHTTPDecompression.DecompressionError, is NIOHTTPDecompression.ExtraDecompressionError:
+            .malformed("\(request.resource) is not valid gzip")
+        case is HTTPParserError, is NIOHTTPDecoderError: .malformed("\(address) does not speak HTTP")
+        case let error as NIOConnectionError: .unreachable(address, reason: Self.reason(of: error))
+        case let error as IOError: .unreachable(address, reason: Self.reason(of: error))
+        // The whole description may repeat a header, and with it the login.
+        case let error as HTTPClientError: .unreachable(address, reason: error.shortDescription)
+        default: .unreachable(address, reason: Self.tlsReason(of: error) ?? String(reflecting: type(of: error)))
+        }
+    }
+
+    /// What an error from before the request says about the proxy; nil if the error is not the proxy's.
+    private static func proxyFailure(_ error: any Error) -> ProxyServer.Failure? {
+        switch error as? HTTPClientError {
+        case .cancelled?, .alreadyShutdown?, .tlsHandshakeTimeout?: return nil
+        case .connectTimeout?, .httpProxyHandshakeTimeout?, .socksHandshakeTimeout?: return .silent
+        case .proxyAuthenticationRequired?: return .status(407)
+        case .invalidProxyResponse?: return .status(nil)
+        default: break
+        }
+        return switch error {
+        case let error as NIOConnectionError: .unreachable(reason(of: error))
+        case let error as SOCKSError.ConnectionFailed: .socksReply(error.reply.value)
+        case is SOCKSError.InvalidAuthenticationSelection: .socksLogin
+        case is SOCKSError.InvalidProtocolVersion: .notUnderstood
+        default: isTLS(error) ? nil : .closed
+        }
+    }
+
+    private static func isTLS(_ error: any Error) -> Bool { String(reflecting: type(of: error)).hasPrefix("NIOSSL.") }
+
+    /// Words for an error of the TLS layer; nil for any other error.
+    private static func tlsReason(of error: any Error) -> String? {
+        guard isTLS(error) else { return nil }
+        let text = String(describing: error)
+        if text.contains("WRONG_VERSION_NUMBER") { return "it does not speak TLS on that port" }
+        if text.contains("CERTIFICATE_VERIFY_FAILED") { return EndpointError.untrusted }
+        if text.contains("ALERT_CERTIFICATE_REQUIRED") { return "it requires a certificate of the client" }
+        if text.contains("ALERT_UNKNOWN_CA") { return "it does not trust the client's certificate" }
+        if text.contains("failedToLoadPrivateKey") { return "the client's key does not fit its certificate" }
+        if text.contains("failedToValidateHostname") { return "its certificate is for another host" }
+        return "the TLS handshake failed"
+    }
+
+    private static func reason(of error: NIOConnectionError) -> String {
+        guard let first = error.connectionErrors.first?.error else { return "the host name is not known" }
+        switch first {
+        case let error as IOError: return reason(of: error)
+        case is ChannelError: return "no answer in time"
+        default: return "no connection"
+        }
+    }
+
+    private static func reason(of error: IOError) -> String {
+        switch error.errnoCode {
+        case ECONNREFUSED: "connection refused"
+        case EHOSTUNREACH, ENETUNREACH: "no route to the host"
+        default: "error \(error.errnoCode)"
+        }
+    }
+
+    /// The broker's reason, cut to a readable length.
+    private func reason(of reply: Reply) -> String {
+        let body = Data(reply.body.readableBytesView)
+        let reason = (try? JSONDecoder().decode(ErrorBody.self, from: body))?.reason
+        return reason.map { String($0.prefix(RemoteLimits.maxReasonLength)) } ?? "status \(reply.status)"
+    }
+
+    /// Whether a 401 is about the login, not about the permissions of a user who is logged in ("Login failed", "User
+    /// can only log in via localhost", a proxy's own page).
+    private static func isAboutLogin(_ reason: String) -> Bool {
+        !["User not authorised", "Not ", "Access ", "ACCESS_REFUSED"].contains { reason.hasPrefix($0) }
+    }
+
+    /// `Retry-After` in seconds (RFC 9110 §10.2.3); a date is ignored.
+    private static func wait(_ text: String) -> Duration? {
+        UInt32(text).map { .seconds(Int64($0)) }
+    }
+
+    /// Where a redirect leads, and which address to give instead. Login and query are left out: they may be secret.
+    private func redirection(of request: Request, to location: String?) -> String {
+        let path = request.path.prefix { $0 != "?" }
+        guard let location, let target = URL(string: location, relativeTo: URL(string: address + path)),
+            var parts = URLComponents(url: target, resolvingAgainstBaseURL: true)
+        else { return "it redirects to another address" }
+        (parts.user, parts.password, parts.query, parts.fragment) = (nil, nil, nil, nil)
+        // Without a port, the address would mean port 15672 to this program.
+        if parts.scheme == "http", parts.port == nil { parts.port = 80 }
+        let place = (parts.string ?? "another address").prefix(RemoteLimits.maxReasonLength)
+        let base = place.hasSuffix(path) ? String(place.dropLast(path.count)) : "that address"
+        return "it redirects to \(place); give \(base) if it is right"
+    }
+}

@@ -1,0 +1,214 @@
+import AsyncHTTPClient
+import NIOCore
+import NIOHTTP1
+import NIOHTTPCompression
+import NIOPosix
+import NIOSSL
+import WarrenManagementModel
+import WarrenProxy
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+/// Sends the requests of ``RemoteEndpoint`` and receives their replies, within the limits.
+final class Transport: Sendable {
+    struct Request: Sendable {
+        var method: HTTPMethod
+        var path: String
+        /// The requested object in words: a noun.
+        var resource: String
+        /// The action in words, such as "deleting"; nil for reading.
+        var doing: String?
+        /// The user tag that allows it, where one tag does.
+        var tagNeeded: String?
+        var body: ByteBuffer?
+        /// A status outside 2xx that is an answer too, such as 503 from a health check.
+        var answeringStatus: Int?
+        /// Fields beyond those of every request. Line ends in a value are written as spaces.
+        var headers: [(String, String)] = []
+        /// Takes the body of a successful reply piece by piece, on the event loop. The reply's body is then empty.
+        var sink: (@Sendable (ByteBuffer) -> Void)?
+    }
+
+    struct Reply: Sendable {
+        var status: Int
+        var body: ByteBuffer
+        var retryAfter: String?
+        var location: String?
+    }
+
+    /// An unused connection for reading is closed after this time.
+    private static let idleTimeout = TimeAmount.seconds(30)
+    /// A change is sent only on a connection that was used this recently. RabbitMQ closes an idle one after 5 s, and a
+    /// change that met that close would have an unknown result.
+    private static let idleTimeoutForChanges = TimeAmount.seconds(1)
+
+    let limits: RemoteLimits
+    let url: EndpointURL
+    let proxy: ProxyServer?
+    let obstacle: RemoteEndpoint.Obstacle
+    /// Nil for a server that gets no login.
+    private let credentials: Credentials?
+    private let reading: HTTPClient
+    private let changing: HTTPClient
+
+    var address: String { url.address }
+
+    /// `tls` says who may sign the server's certificate, by default the system's authorities, and has the client's own.
+    init(
+        _ url: EndpointURL, credentials: Credentials?, limits: RemoteLimits,
+        tls: TLSConfiguration = .makeClientConfiguration(), proxy: ProxyServer?,
+        obstacle: @escaping RemoteEndpoint.Obstacle = { nil }
+    ) {
+        self.obstacle = obstacle
+        self.proxy = proxy
+        self.url = url
+        self.limits = limits
+        self.credentials = credentials
+        var configuration = HTTPClient.Configuration()
+        configuration.tlsConfiguration = tls
+        configuration.httpVersion = .http1Only
+        configuration.redirectConfiguration = .disallow
+        configuration.decompression = .enabled(limit: .size(limits.maxReplySize))
+        configuration.timeout.connect = TimeAmount(limits.connectTimeout)
+        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = limits.connections
+        // A broker that is down must be reported at once: the caller has other nodes to ask.
+        configuration.connectionPool.retryConnectionEstablishment = false
+        configuration.proxy = proxy.map { proxy in
+            guard proxy.kind == .http else { return .socksServer(host: proxy.host.text, port: proxy.port) }
+            return .server(
+                host: proxy.host.text, port: proxy.port, authorization: proxy.login.map { .basic(credentials: $0) })
+        }
+        if proxy != nil, url.isEncrypted {
+            configuration.tlsConfiguration?.certificateVerification = .noHostnameVerification
+            // Despite its name, this hook runs for every connection, after the handshake and before the first request.
+            configuration.http1_1ConnectionDebugInitializer = { channel in
+                channel.eventLoop.makeCompletedFuture { try Transport.checkCertificate(of: channel, for: url.hostName) }
+            }
+        }
+        // Each client has one event loop: an exchange then needs no lock.
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        configuration.connectionPool.idleTimeout = Self.idleTimeout
+        reading = HTTPClient(eventLoopGroup: loop, configuration: configuration)
+        configuration.connectionPool.idleTimeout = Self.idleTimeoutForChanges
+        changing = HTTPClient(eventLoopGroup: loop, configuration: configuration)
+    }
+
+    private static func checkCertificate(of channel: any Channel, for host: HostName) throws {
+        if let entries = try channel.pipeline.syncOperations.nioSSL_peerCertificate()?._subjectAlternativeNames() {
+            let names = entries.filter { $0.nameType == .dnsName }.map { Array($0.contents) }
+            let addresses = entries.filter { $0.nameType == .ipAddress }.map { Array($0.contents) }
+            if host.isCertified(byNames: names, addresses: addresses) { return }
+        }
+        // The pool must hear of the failure before it hears of the close.
+        channel.eventLoop.execute { channel.close(promise: nil) }
+        throw NIOSSLExtraError.failedToValidateHostname
+    }
+
+    deinit { shutdown() }
+
+    /// Cancels all requests and begins to close the connections. Waiting for that could take the whole connect timeout.
+    func shutdown() {
+        // The only error is that the client was shut down before.
+        for client in [reading, changing] { client.shutdown { _ in } }
+    }
+
+    /// Sends a request and returns a reply of status 2xx; everything else is an error.
+    func perform(_ request: Request) async throws(EndpointError) -> Reply {
+        let reply = try await authorizedExchange(request)
+        guard (200..<300).contains(reply.status) || reply.status == request.answeringStatus else {
+            throw failure(of: request, reply)
+        }
+        return reply
+    }
+
+    // MARK: Exchange
+
+    /// Sends a request with the login. If the broker refuses a token, the request is sent once more with a new one: the
+    /// broker has not carried it out.
+    private func authorizedExchange(_ request: Request) async throws(EndpointError) -> Reply {
+        guard let token = credentials?.token else { return try await exchange(request, credentials?.authorization) }
+        let sent = try await token.value()
+        // RFC 6750 §2.1.
+        let reply = try await exchange(request, "Bearer " + sent)
+        guard reply.status == 401, failure(of: request, reply) == .unauthorized(address),
+            let other = try await token.replacing(sent)
+        else { return reply }
+        return try await exchange(request, "Bearer " + other)
+    }
+
+    private func exchange(_ request: Request, _ authorization: String?) async throws(EndpointError) -> Reply {
+        if let reason = obstacle() { throw .unreachable(address, reason: reason, atProxy: true) }
+        do {
+            let message = try HTTPClient.Request(
+                url: address + request.path, method: request.method, headers: headers(of: request, authorization),
+                body: request.body.map { .byteBuffer($0) })
+            let exchange = HTTPExchange(
+                message, client: request.method == .GET ? reading : changing, limits: limits, sink: request.sink)
+            let loop = exchange.result.futureResult.eventLoop
+            let timer = loop.scheduleTask(in: TimeAmount(limits.requestTimeout)) {
+                exchange.result.fail(HTTPClientError.deadlineExceeded)
+            }
+            defer { timer.cancel() }
+            return try await withTaskCancellationHandler {
+                loop.execute { exchange.start() }
+                return try await exchange.result.futureResult.get()
+            } onCancel: {
+                exchange.result.fail(HTTPClientError.cancelled)
+            }
+        } catch {
+            throw endpointError(error, of: request)
+        }
+    }
+
+    private func headers(of request: Request, _ authorization: String?) -> HTTPHeaders {
+        // No Accept: RabbitMQ answers 406 to one on requests that have no reply body.
+        var headers: HTTPHeaders = ["User-Agent": "warren", "Accept-Encoding": "gzip"]
+        if let authorization { headers.add(name: "Authorization", value: authorization) }
+        for (name, value) in request.headers {
+            let line = value.unicodeScalars.map { $0.isASCII && $0.value >= 32 && $0.value != 127 ? $0 : " " }
+            headers.add(name: name, value: String(String.UnicodeScalarView(line)))
+        }
+        if request.body != nil { headers.add(name: "Content-Type", value: "application/json") }
+        return headers
+    }
+
+    // MARK: Bodies
+
+    static func decode<Value: Decodable>(_ reply: Reply, what: String) throws(EndpointError) -> Value {
+        do {
+            return try JSONDecoder().decode(Value.self, from: Data(reply.body.readableBytesView))
+        } catch let error as DecodingError {
+            throw .malformed("\(what): \(error.place)")
+        } catch {
+            throw .malformed("\(what) is not JSON")
+        }
+    }
+
+    static func encode(_ value: some Encodable) throws(EndpointError) -> ByteBuffer {
+        do {
+            return ByteBuffer(bytes: try JSONEncoder().encode(value))
+        } catch {
+            throw .malformed("the arguments cannot be written as JSON")
+        }
+    }
+}
+
+extension DecodingError {
+    /// What is wrong and where, without the value itself.
+    fileprivate var place: String {
+        let (problem, context): (String, Context) =
+            switch self {
+            case .typeMismatch(_, let context): ("a value of another type", context)
+            case .valueNotFound(_, let context): ("no value", context)
+            case .keyNotFound(let key, let context): ("no '\(key.stringValue)'", context)
+            case .dataCorrupted(let context): ("not JSON, or cut off", context)
+            @unknown default: ("unreadable", Context(codingPath: [], debugDescription: ""))
+            }
+        let path = context.codingPath.map { $0.intValue.map(String.init) ?? $0.stringValue }
+        return path.isEmpty ? problem : "\(problem) at \(path.joined(separator: "."))"
+    }
+}

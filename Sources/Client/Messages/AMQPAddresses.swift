@@ -1,0 +1,151 @@
+package import WarrenAMQPClient
+package import WarrenManagementClient
+package import WarrenManagementModel
+package import WarrenProxy
+
+/// The AMQP addresses of a broker: those that the user gave, else the listeners that the broker reports.
+package struct AMQPAddresses: Sendable {
+    /// A management endpoint with its URL and credentials.
+    package typealias Management = (endpoint: RemoteEndpoint, url: EndpointURL, credentials: Credentials)
+
+    /// From `--amqp` or the context; empty asks the broker.
+    package let named: [AMQPURI]
+    private let places: [Management]
+    /// Whether a password may go unencrypted to another machine.
+    private let allowsInsecure: Bool
+    /// The files for the management API, which serve for AMQP too.
+    private let tls: ClientTLSFiles
+    private let proxies: ProxyRules
+
+    /// An address without a user gets the login of the first management endpoint.
+    /// - Throws: As ``AMQPURI/read(_:user:password:allowsInsecure:proxies:management:)``.
+    package init(
+        _ texts: [String], beside places: [Management], allowsInsecure: Bool, tls: ClientTLSFiles, proxies: ProxyRules
+    ) throws {
+        (self.places, self.allowsInsecure, self.tls, self.proxies) = (places, allowsInsecure, tls, proxies)
+        guard let (endpoint, url, login) = places.first else { throw ConfigurationError.notAnAddress }
+        let hooks = ConnectionHooks(obstacle: endpoint.obstacle)
+        named = try AMQPURI.read(
+            texts, user: login.user, password: login.password, allowsInsecure: allowsInsecure, proxies: proxies,
+            management: url
+        ).map { address in
+            var address = address.using(tls)
+            address.hooks = hooks
+            return address
+        }
+    }
+
+    /// The addresses that the user gave, or else that of the first endpoint that answers.
+    package func find() async throws(EndpointError) -> [AMQPURI] {
+        guard named.isEmpty || places.first?.credentials.token != nil else { return named }
+        let (place, overview) = try await RemoteEndpoint.firstOverview(of: places.map(\.endpoint))
+        return try await withToken(named.isEmpty ? [try address(at: places[place], in: overview)] : named, at: place)
+    }
+
+    /// The addresses that the user gave, or else that of every endpoint that answers, with the name of its node.
+    package func findAll() async throws(EndpointError) -> [(node: String?, address: AMQPURI)] {
+        guard named.isEmpty else { return try await find().map { (nil, $0) } }
+        var found: [(node: String?, address: AMQPURI)] = []
+        for (number, place) in places.enumerated() {
+            do throws(EndpointError) {
+                let overview = try await place.endpoint.overview()
+                found += try await withToken([try address(at: place, in: overview)], at: number).map {
+                    (overview.node, $0)
+                }
+            } catch let error where error.isUnanswered && (!found.isEmpty || number < places.count - 1) {
+                // This node is down, and another one may answer.
+            }
+        }
+        return found
+    }
+
+    private func withToken(_ addresses: [AMQPURI], at place: Int) async throws(EndpointError) -> [AMQPURI] {
+        guard let token = places[place].credentials.token else { return addresses }
+        // RabbitMQ takes the token as the password and ignores the name (https://www.rabbitmq.com/docs/oauth2). A move
+        // compares the name with the `user-id` of messages, so it must be that of the token's user.
+        let user = try await places[place].endpoint.capabilities().user?.name ?? ""
+        let password = try await token.value()
+        // If the source of the token fails, the old token serves until it expires.
+        let hooks = ConnectionHooks(obstacle: places[place].endpoint.obstacle) { try? await token.value() }
+        return addresses.map { address in
+            var address = address
+            if address.user.isEmpty { (address.user, address.password, address.hooks) = (user, password, hooks) }
+            return address
+        }
+    }
+
+    /// The addresses for a dialog, while the console uses this endpoint; nil if none is known.
+    package func describe(at endpoint: String, _ overview: Overview?) -> String? {
+        guard named.isEmpty else { return named.map(\.description).joined(separator: " or ") }
+        guard let overview, let place = places.first(where: { $0.endpoint.address == endpoint }) else { return nil }
+        return try? address(at: place, in: overview).description
+    }
+
+    private func address(at place: Management, in overview: Overview) throws(EndpointError) -> AMQPURI {
+        func port(_ name: String) -> Int? {
+            overview.listeners.first { $0.protocol == name && ($0.node == nil || $0.node == overview.node) }?.port
+        }
+        let (plain, encrypted) = (port("amqp"), port("amqp/ssl"))
+        let (host, isPrivate) = (place.url.hostName.text, proxies.isPrivate(place.url.hostName))
+        func uri(_ port: Int, _ tls: AMQPURI.TLS?) -> AMQPURI {
+            var uri = AMQPURI(
+                host: host, port: port, user: place.credentials.user, password: place.credentials.password, tls: tls)
+            (uri.proxy, uri.hooks) = (place.endpoint.proxy, ConnectionHooks(obstacle: place.endpoint.obstacle))
+            return uri
+        }
+        // If the management API is encrypted, AMQP must be encrypted too.
+        if let encrypted, plain == nil || place.url.isEncrypted || !isPrivate {
+            return uri(encrypted, .init()).using(tls)
+        }
+        guard let plain else {
+            throw .refused(
+                "AMQP at \(host)", reason: "it names no listener to this user; name its address with --amqp")
+        }
+        guard isPrivate || allowsInsecure else {
+            throw .refused(
+                "AMQP at \(host)",
+                reason: "its listener is not encrypted; name an amqps:// address with --amqp, or use --insecure")
+        }
+        return uri(plain, nil)
+    }
+}
+
+extension AMQPURI {
+    private struct Unencrypted: Error, CustomStringConvertible {
+        let address: AMQPURI
+        var description: String {
+            "\(address) is not encrypted, which would show the password to the network; use amqps, or allow it with "
+                + "--insecure"
+        }
+    }
+
+    /// Reads the addresses that the user has written. An address without a login gets `user` and `password`.
+    ///
+    /// AMQP has no proxy variable of its own. An address takes that of the `management` URL; without one, amqps counts as
+    /// https and amqp as http.
+    /// - Throws: If a text is no AMQP URI, or would send the password unencrypted to another machine.
+    package static func read(
+        _ texts: [String], user: String = "guest", password: String = "guest", allowsInsecure: Bool,
+        proxies: ProxyRules = .environment, management: EndpointURL? = nil
+    ) throws -> [AMQPURI] {
+        let addresses = try texts.map { text in
+            var uri = try AMQPURI(text, user: user, password: password)
+            let isEncrypted = management?.isEncrypted ?? (uri.tls != nil)
+            uri.proxy = try proxies.proxy(for: HostName(uri.host), isEncrypted: isEncrypted)
+            return uri
+        }
+        let open = addresses.first { $0.tls == nil && !proxies.isPrivate(HostName($0.host)) }
+        if let open, !allowsInsecure { throw Unencrypted(address: open) }
+        return addresses
+    }
+
+    /// The address with these files where it names none of its own. An address without TLS stays as it is.
+    func using(_ files: ClientTLSFiles) -> AMQPURI {
+        guard var own = tls else { return self }
+        own.authorities = own.authorities ?? files.authorities
+        if own.certificate == nil { (own.certificate, own.key) = (files.certificate, files.key) }
+        var address = self
+        address.tls = own
+        return address
+    }
+}

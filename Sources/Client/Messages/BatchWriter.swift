@@ -1,0 +1,64 @@
+internal import Dispatch
+internal import Synchronization
+internal import WarrenMessagesModel
+
+/// Writes messages to a file away from the event loop. While one batch is written and synced, the next one gathers.
+final class BatchWriter: Sendable {
+    typealias Open = @Sendable () throws(MessageFileError) -> MessageFileWriter
+
+    private let open: Open
+    private let disk = DispatchQueue(label: "warren.messages.file")
+    private let batch = Mutex<(messages: [SavedMessage], bytes: Int)>(([], 0))
+    /// Nil until the file is opened. After one failure every later batch fails too.
+    private let file = Mutex<Result<MessageFileWriter, MessageFileError>?>(nil)
+
+    /// `open` is called before the first batch.
+    init(open: @escaping Open) { self.open = open }
+
+    init(_ writer: MessageFileWriter) {
+        open = { writer }
+        file.withLock { $0 = .success(writer) }
+    }
+
+    /// The size of the bodies that wait for the next batch.
+    var waitingBytes: Int { batch.withLock { $0.bytes } }
+
+    func add(_ message: SavedMessage) {
+        batch.withLock { batch in
+            batch.messages.append(message)
+            batch.bytes += message.body.count
+        }
+    }
+
+    /// Calls `done` once all messages so far are on the disk, or with the reason why they are not. The calls keep their order.
+    func flush(then done: @escaping @Sendable (MessageFileError?) -> Void) {
+        let messages = batch.withLock { exchange(&$0, with: ([], 0)).messages }
+        disk.async { [self] in
+            done(
+                file.withLock { file in
+                    do throws(MessageFileError) {
+                        guard !messages.isEmpty else { return file?.failure }
+                        let writer = try (file ?? Result(catching: open)).get()
+                        file = .success(writer)
+                        try writer.append(messages)
+                        return nil
+                    } catch {
+                        if case .success(let writer) = file { writer.close() }
+                        file = .failure(error)
+                        return error
+                    }
+                })
+        }
+    }
+
+    /// Returns the file once all batches are written; nil if it was never opened.
+    func finish() async -> Result<MessageFileWriter, MessageFileError>? {
+        await withCheckedContinuation { continuation in
+            flush { [self] _ in continuation.resume(returning: file.withLock { $0 }) }
+        }
+    }
+}
+
+extension Result {
+    fileprivate var failure: Failure? { if case .failure(let error) = self { error } else { nil } }
+}

@@ -1,0 +1,162 @@
+internal import NIOCore
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+internal import WarrenManagementModel
+internal import WarrenMessagesModel
+
+/// Opens AMQP connections, and proves that each reaches the broker behind a management endpoint.
+///
+/// If only the management port is tunnelled, another broker may listen on the same AMQP port of this machine.
+struct BrokerProof {
+    /// A connection reaches another broker, or that cannot be ruled out.
+    struct Unproven: Error {
+        let reason: String
+
+        init(_ finding: String) { reason = finding + "; name the right address with --amqp" }
+    }
+
+    private enum Verdict: Equatable {
+        case same, other
+        case unknown(String)
+    }
+
+    /// How the names of the temporary queues and of the connections begin.
+    private static let prefix = "warren.proof."
+    /// How long management may take to list a queue that was declared on another node, and a new connection.
+    private static let queuePatience: Duration = .seconds(2)
+    private static let connectionPatience: Duration = .seconds(20)
+    private static let interval: Duration = .milliseconds(500)
+
+    private let origin: MessageMover.Origin
+    private let endpoint: any Inspecting
+    /// Nil if management does not answer.
+    private var overview: Overview?
+    private var mayDeclare = false
+
+    /// With `onlyReads`, the proof changes nothing on the broker, and may take some seconds.
+    init(_ origin: MessageMover.Origin, at endpoint: any Inspecting, onlyReads: Bool) async {
+        self.origin = origin
+        self.endpoint = endpoint
+        guard origin != .thisProcess else { return }
+        overview = try? await endpoint.overview()
+        guard !onlyReads else { return }
+        // Without a majority, a declaration hangs for a minute. Only some users may list the nodes.
+        let nodes = (try? await endpoint.nodes()) ?? []
+        mayDeclare = nodes.isEmpty || nodes.count { $0.running == false } * 2 < nodes.count
+    }
+
+    /// Connects. With `isProven`, only the name of the cluster is compared.
+    ///
+    /// - Throws: ``Unproven``, the `ClientError` of the login, or `EndpointError.cancelled`.
+    func open(
+        _ uri: AMQPURI, on loop: (any EventLoop)? = nil, isProven: Bool = false
+    ) async throws -> ClientConnection {
+        let name = Self.prefix + String(UInt64.random(in: .min ... .max), radix: 16)
+        let connection: ClientConnection
+        do throws(ClientError) {
+            let greeting = ClientGreeting(connectionName: name) { [overview] in overview?.mayBeCluster($0) ?? true }
+            connection = try await ClientConnection.open(uri, on: loop, greeting: greeting)
+        } catch .otherCluster(let cluster) {
+            throw Unproven("AMQP at \(uri) is another broker, \(cluster)")
+        } catch {
+            throw error
+        }
+        guard origin != .thisProcess, !isProven else { return connection }
+        var verdict = await findQueue(name, through: connection, in: uri.virtualHost)
+        if case .unknown = verdict { verdict = await findConnection(name, to: uri) }
+        switch verdict {
+        case .same: return connection
+        case .unknown where Task.isCancelled:
+            await connection.close()
+            throw EndpointError.cancelled
+        case .unknown where origin == .user: return connection
+        case .unknown(let reason):
+            await connection.close()
+            throw Unproven("AMQP at \(uri) may be another broker (\(reason))")
+        case .other:
+            await connection.close()
+            throw Unproven("AMQP at \(uri) is another broker than \(endpoint.address)")
+        }
+    }
+
+    /// Declares an exclusive queue, looks for it through management, and deletes it.
+    private func findQueue(_ name: String, through connection: ClientConnection, in vhost: String) async -> Verdict {
+        guard mayDeclare else { return .unknown("no queue may be declared") }
+        do throws(ClientError) {
+            let channel = try await connection.openChannel()
+            try await channel.call(
+                QueueDeclare(queue: name, exclusive: true, arguments: ["x-queue-type": .string("classic")]))
+            let verdict = await search(for: Self.queuePatience) { () async throws(EndpointError) in
+                do throws(EndpointError) {
+                    return try await endpoint.queue(vhost: vhost, name: name).name == name
+                } catch .notFound {
+                    return false
+                }
+            }
+            try await channel.call(QueueDelete(queue: name))
+            return verdict
+        } catch {
+            return .unknown("\(error)")
+        }
+    }
+
+    /// Looks for the connection's name through management.
+    private func findConnection(_ name: String, to uri: AMQPURI) async -> Verdict {
+        guard overview?.statisticsDisabled != true else { return .unknown("management lists no connections") }
+        if let user = try? await endpoint.capabilities().user, !user.has(.monitoring), user.name != uri.user {
+            return .unknown("management lists only the connections of \(user.name)")
+        }
+        return await search(for: Self.connectionPatience) { () async throws(EndpointError) in
+            try await endpoint.everyConnection(vhost: uri.virtualHost)
+                .contains { $0.clientProperties["connection_name"]?.stringValue == name }
+        }
+    }
+
+    private func search(for patience: Duration, _ isListed: () async throws(EndpointError) -> Bool) async -> Verdict {
+        let deadline = ContinuousClock.now + patience
+        while true {
+            let isLast = ContinuousClock.now > deadline
+            do throws(EndpointError) { if try await isListed() { return .same } } catch {
+                return .unknown(error.message)
+            }
+            if isLast { return .other }
+            do { try await Task.sleep(for: Self.interval) } catch { return .unknown("the search was stopped") }
+        }
+    }
+}
+
+extension Overview {
+    /// Whether a node of this cluster may announce this name in `connection.start`.
+    ///
+    /// Until a RabbitMQ cluster is given a name, each node announces its own: the first part of the node's name, and
+    /// the name of its machine.
+    func mayBeCluster(_ announced: String) -> Bool {
+        guard let clusterName, clusterName != announced else { return true }
+        func parts(_ name: String) -> (node: Substring, machine: Substring)? {
+            name.firstIndex(of: "@").map { (name[..<$0], name[$0...].dropFirst().prefix { $0 != "." }) }
+        }
+        guard let own = node.flatMap(parts), parts(clusterName)?.node == own.node, let theirs = parts(announced)
+        else { return false }
+        // Only a user with the tag "monitoring" sees the listeners, and with them the other nodes.
+        return listeners.isEmpty
+            || listeners.contains { listener in
+                guard listener.node != node, let other = listener.node.flatMap(parts) else { return false }
+                let namesNoMachine = other.machine == "localhost" || other.machine.first?.isNumber == true
+                return other.node == theirs.node && (namesNoMachine || other.machine == theirs.machine)
+            }
+    }
+}
+
+extension EndpointError {
+    /// The error with which work over AMQP ends; nil if another address may serve.
+    init?(ending what: String, _ error: any Error) {
+        switch error {
+        case let error as EndpointError: self = error
+        case let error as MessageFileError: self = .notBegun(what, reason: error.description)
+        case let error as BrokerProof.Unproven: self = .notBegun(what, reason: error.reason)
+        case ClientError.refused(let code, let text):
+            self = .refused(what, reason: code == 404 ? text : "\(code) \(text)")
+        default: return nil
+        }
+    }
+}

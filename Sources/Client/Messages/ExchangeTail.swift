@@ -1,0 +1,162 @@
+internal import Synchronization
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+internal import WarrenManagementModel
+internal import WarrenMessagesModel
+
+/// Copies the messages of an exchange through a temporary queue. The queue is exclusive, so the broker deletes it with
+/// its bindings when the connection ends, also if this process is killed.
+final class ExchangeTail: MessageSource {
+    /// Most bytes that wait in the queue.
+    private static let backlogBytes: Int64 = 32 << 20
+    /// The queue's length is read every second. Bindings and statistics are read at every fifth time.
+    private static let looksPerReading = 5
+    private static let unbindTime = Duration.milliseconds(500)
+    /// Bindings that share a round trip.
+    private static let unbindBatch = 16
+
+    private let order: TailOrder
+    private let queue = TailOrder.queuePrefix + String(UInt64.random(in: .min ... .max), radix: 16)
+    private let inbox: Inbox
+    private let status = Mutex(TailStatus(plan: TailPlan(bindings: [])))
+    private let watching = Mutex<Task<Void, Never>?>(nil)
+
+    private init(_ order: TailOrder, _ inbox: Inbox) {
+        self.order = order
+        self.inbox = inbox
+    }
+
+    static func begin(
+        _ order: TailOrder, _ plan: TailPlan, into inbox: Inbox, at endpoint: any Inspecting
+    ) async throws -> ExchangeTail {
+        let tail = ExchangeTail(order, inbox)
+        try await inbox.channel.call(QueueDeclare(queue: tail.queue, exclusive: true, arguments: tail.arguments))
+        _ = try await tail.inspectQueue(at: endpoint)
+        try await inbox.consume(tail.queue, prefetch: UInt16(clamping: order.rate), isStream: false)
+        inbox.beforeClosing { [weak tail] in try await tail?.deleteQueue(on: $0) }
+        do {
+            try await withTaskCancellationHandler {
+                try await tail.bind(plan)
+            } onCancel: {
+                inbox.fail("the tail was stopped")
+            }
+        } catch {
+            await tail.close()
+            throw error
+        }
+        tail.watching.withLock { $0 = Task { await tail.watch(endpoint) } }
+        return tail
+    }
+
+    /// An argument overrides the vhost's default and a policy that happens to match the queue's name.
+    private var arguments: FieldTable {
+        [
+            "x-queue-type": .string("classic"),
+            "x-max-length": .int64(Int64(order.backlog)), "x-max-length-bytes": .int64(Self.backlogBytes),
+            // With a policy's `reject-publish`, a full queue would make the broker nack the publishers' messages.
+            "x-overflow": .string("drop-head"),
+            // With a policy's dead-letter exchange, the dropped copies would fill a real queue. No queue has this name.
+            "x-dead-letter-exchange": .string(""), "x-dead-letter-routing-key": .string(queue + ".dropped"),
+        ]
+    }
+
+    var tail: TailStatus? { status.withLock { $0 } }
+
+    /// The prefetch is the rate, and each message keeps its place in it for a second.
+    func dequeue(atMost count: Int) throws(EndpointError) -> [ReadMessage] {
+        try inbox.dequeue(atMost: count, acknowledgeAfter: .seconds(1))
+    }
+
+    func close() async {
+        watching.withLock { $0.take() }?.cancel()
+        await inbox.close()
+    }
+
+    /// Changes the queue's bindings to those of a plan.
+    private func bind(_ plan: TailPlan) async throws(ClientError) {
+        let (old, exchange) = (status.withLock { $0.plan.bindings }, order.exchange.name)
+        try await unbind(old.subtracting(plan.bindings), on: inbox.channel)
+        try await inbox.channel.call(
+            all: plan.bindings.subtracting(old).map {
+                QueueBind(
+                    queue: queue, exchange: exchange, routingKey: $0.key, arguments: FieldTable(json: $0.arguments))
+            })
+        status.withLock { $0.plan = plan }
+    }
+
+    private func unbind(_ bindings: Set<TailPlan.Binding>, on channel: ClientChannel) async throws(ClientError) {
+        let exchange = order.exchange.name
+        try await channel.call(
+            all: bindings.map {
+                QueueUnbind(
+                    queue: queue, exchange: exchange, routingKey: $0.key, arguments: FieldTable(json: $0.arguments))
+            })
+    }
+
+    /// RabbitMQ 4.3 nacks the publishes on their way to an exclusive queue that ends with its connection, although the
+    /// other queues have them. Deleting the queue makes that rare, and unbinding it first avoids it. But a thousand
+    /// bindings would take longer than a console waits at its end.
+    private func deleteQueue(on channel: ClientChannel) async throws(ClientError) {
+        let deadline = ContinuousClock.now + Self.unbindTime
+        var left = ArraySlice(status.withLock { $0.plan.bindings })
+        while !left.isEmpty, .now < deadline {
+            try await unbind(Set(left.prefix(Self.unbindBatch)), on: channel)
+            left = left.dropFirst(Self.unbindBatch)
+        }
+        try await channel.call(QueueDelete(queue: queue))
+    }
+
+    // MARK: Watching
+
+    /// Follows the exchange's bindings and counts what is dropped. If the bindings cannot be read, the tail ends: the
+    /// copy of a binding that was removed would hide unroutable messages.
+    private func watch(_ endpoint: any Inspecting) async {
+        var (look, left) = (0, 0)
+        do {
+            while true {
+                try await Task.sleep(for: .seconds(1))
+                // Counted a look later, so that messages on their way here are not taken for dropped.
+                let dropped = left - inbox.received
+                status.withLock { $0.skipped = max($0.skipped, dropped) }
+                look += 1
+                var published: Int?
+                if look.isMultiple(of: Self.looksPerReading) {
+                    try await bind(try await TailPlan.read(order, at: endpoint))
+                    published = try await inspectQueue(at: endpoint)
+                }
+                let waiting = try await measureQueue()
+                if let published { left = max(0, published) - waiting }
+            }
+        } catch EndpointError.notBegun(_, let reason) {
+            inbox.fail(reason)
+        } catch let error as EndpointError {
+            inbox.fail("the tail cannot check its bindings: \(error.message)")
+        } catch {
+            inbox.fail("\(error)")
+        }
+    }
+
+    /// Returns how many messages the broker has put into the queue; nil while it has no statistics. Throws if a policy
+    /// makes the queue reject publishes: on LavinMQ (2.9.1) a policy's `overflow` overrides the queue's argument.
+    private func inspectQueue(at endpoint: any Inspecting) async throws(EndpointError) -> Int? {
+        let found = try await endpoint.queue(vhost: order.exchange.vhost, name: queue)
+        if found.effectivePolicyDefinition?["overflow"] == "reject-publish",
+            try await endpoint.capabilities().product == .lavinMQ
+        {
+            throw .notBegun(
+                "the tail",
+                reason: "the policy \(found.policy ?? found.operatorPolicy ?? "") would make its queue reject the "
+                    + "publishers' messages; exclude \(TailOrder.queuePrefix)* from that policy")
+        }
+        return found.messageStats?.publish?.value
+    }
+
+    private func measureQueue() async throws(ClientError) -> Int {
+        let waiting = try await inbox.channel.count(queue).ready
+        status.withLock {
+            $0.waiting = waiting
+            $0.wasFull = $0.wasFull || waiting >= order.backlog
+        }
+        return waiting
+    }
+}

@@ -1,0 +1,126 @@
+internal import Synchronization
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+internal import WarrenManagementModel
+internal import WarrenMessagesModel
+
+/// Keeps the deliveries of one consumer until they are taken, and acknowledges them only then. With the consumer's
+/// prefetch, that limits what the broker sends.
+final class Inbox: Sendable {
+    typealias CleanUp = @Sendable (ClientChannel) async throws -> Void
+
+    private struct Contents {
+        var waiting: [(tag: UInt64, message: ReadMessage)] = []
+        var weight = 0
+        var received = 0
+        var acknowledged: UInt64 = 0
+        /// When the last acknowledgement is due.
+        var dueAt = ContinuousClock.now
+        var failure: EndpointError?
+        var cleanUp: CleanUp?
+        var closing: Task<Void, Never>?
+    }
+
+    /// Large bodies delay the acknowledgements, so that they cannot fill the network.
+    private static let bytesPerSecond = 8 << 20
+    /// The prefetch is no hard limit: RabbitMQ 3.10 delivers a stream's chunk whole.
+    private static let maxWeight = 128 << 20
+    private static let cleanUpTime = Duration.seconds(2)
+
+    let channel: ClientChannel
+    private let connection: ClientConnection
+    private let contents = Mutex(Contents())
+
+    init(_ connection: ClientConnection) async throws(ClientError) {
+        (self.connection, channel) = (connection, try await connection.openChannel())
+    }
+
+    /// How many messages have arrived.
+    var received: Int { contents.withLock { $0.received } }
+
+    /// Sets what is done on a new channel before the connection closes, whatever ends the reading.
+    func beforeClosing(_ cleanUp: @escaping CleanUp) { contents.withLock { $0.cleanUp = cleanUp } }
+
+    func consume(
+        _ queue: String, prefetch: UInt16, isStream: Bool, _ arguments: FieldTable = [:]
+    ) async throws(ClientError) {
+        channel.onLoop { [weak self] channel in
+            channel.keptBodyBytes = ReadMessage.keptBytes
+            channel.onDelivery = { [weak self] in self?.keep($0, isStream: isStream) }
+            channel.onCancel = { [weak self] _ in self?.fail("the queue \(queue) was deleted, or its node is down") }
+            channel.onEnd = { [weak self] in self?.fail("\($0)") }
+        }
+        try await channel.call(BasicQos(prefetchCount: prefetch))
+        try await channel.call(BasicConsume(queue: queue, arguments: arguments))
+    }
+
+    private func keep(_ delivery: ClientChannel.Delivery, isStream: Bool) {
+        var message = ReadMessage(delivery.message, keptBytes: ReadMessage.keptBytes)
+        if isStream { message.offset = message.properties.headers?["x-stream-offset"]?.integer.map(Int.init) }
+        if isStream, message.offset == nil { return fail("a message has no offset, so the queue is not a stream") }
+        let weight = contents.withLock { contents in
+            guard contents.failure == nil else { return 0 }
+            contents.waiting.append((delivery.tag, message))
+            contents.received += 1
+            contents.weight += message.weight
+            return contents.weight
+        }
+        if weight > Self.maxWeight { fail("the broker sent more than \(Self.maxWeight >> 20) MiB at once") }
+    }
+
+    /// Ends the reading and closes the connection; the first reason counts.
+    func fail(_ reason: String) { _ = end(with: .ended(reason)) }
+
+    /// See ``MessageSource/dequeue(atMost:)``. Each message keeps its place in the prefetch for `hold`.
+    func dequeue(atMost count: Int, acknowledgeAfter hold: Duration) throws(EndpointError) -> [ReadMessage] {
+        try contents.withLock { contents throws(EndpointError) in
+            // A caller without room must learn of the end too.
+            if contents.waiting.isEmpty || count == 0, let failure = contents.failure { throw failure }
+            let taken = contents.waiting.prefix(max(0, count))
+            guard let last = taken.last?.tag else { return [] }
+            contents.waiting.removeFirst(taken.count)
+            contents.weight -= taken.reduce(0) { $0 + $1.message.weight }
+            let bytes = taken.reduce(0) { $0 + min($1.message.size, 1 << 30) }
+            let now = ContinuousClock.now
+            let sent = max(now, contents.dueAt - hold) + .seconds(1) * bytes / Self.bytesPerSecond
+            contents.dueAt = sent + hold
+            channel.onLoop(afterNanoseconds: UInt64((contents.dueAt - now) / .nanoseconds(1))) { [weak self] _ in
+                self?.acknowledge(upTo: last)
+            }
+            return taken.map(\.message)
+        }
+    }
+
+    private func acknowledge(upTo tag: UInt64) {
+        let isDue = contents.withLock { contents in
+            defer { contents.acknowledged = max(contents.acknowledged, tag) }
+            return contents.failure == nil && tag > contents.acknowledged
+        }
+        if isDue { channel.acknowledge(tag, multiple: true) }
+    }
+
+    func close() async { await end(with: .cancelled)?.value }
+
+    /// Returns the task that closes the connection.
+    private func end(with failure: EndpointError) -> Task<Void, Never>? {
+        contents.withLock { contents in
+            guard contents.failure == nil else { return contents.closing }
+            contents.failure = failure
+            contents.closing = Task { [connection, cleanUp = contents.cleanUp] in
+                let limit = Task {
+                    try? await Task.sleep(for: Self.cleanUpTime)
+                    await connection.close()
+                }
+                // If this fails, the broker cleans up when the connection ends.
+                try? await cleanUp?(connection.openChannel())
+                limit.cancel()
+                await limit.value
+            }
+            return contents.closing
+        }
+    }
+}
+
+extension EndpointError {
+    fileprivate static func ended(_ reason: String) -> EndpointError { .unreachable("AMQP", reason: reason) }
+}

@@ -1,0 +1,97 @@
+internal import Foundation
+internal import Synchronization
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+package import WarrenManagementModel
+package import WarrenMessagesModel
+
+extension MessageMover: MessageReading {
+    /// Begins to read at the first address that answers; see ``MessageReading``.
+    package func begin(
+        _ order: ReadOrder, at endpoint: any Inspecting
+    ) async throws(EndpointError) -> any MessageSource {
+        switch order {
+        case .tail(let order):
+            let plan = try await TailPlan.read(order, at: endpoint)
+            return try await connect("the tail", to: order.exchange, at: endpoint, isStream: false) {
+                try await ExchangeTail.begin(order, plan, into: Inbox($0), at: endpoint)
+            }
+        case .queue(let id, let count, let safetyCopies):
+            let plan = try await MovePlan.read(.look(at: id, count: count, safetyCopies: safetyCopies), at: endpoint)
+            return try await connect("the reading", to: id, at: endpoint, isStream: false) {
+                try await QueueHold(plan, on: $0, mover: self)
+            }
+        case .stream(let id, let start):
+            // Any other queue would ignore the offset, and delete the messages that are acknowledged.
+            guard try await endpoint.queue(vhost: id.vhost, name: id.name).type == "stream" else {
+                throw .notBegun("reading", reason: "\(id.name) is not a stream")
+            }
+            return try await connect("reading the stream", to: id, at: endpoint, isStream: true) {
+                try await StreamSource.begin(id.name, from: start, into: Inbox($0))
+            }
+        }
+    }
+
+    /// Opens a connection for a source, and closes it again if the source does not begin.
+    private func connect(
+        _ what: String, to object: ObjectID, at endpoint: any Inspecting, isStream: Bool,
+        _ begin: (ClientConnection) async throws -> any MessageSource
+    ) async throws(EndpointError) -> any MessageSource {
+        if let problem = object.name.amqpProblem { throw .notBegun(what, reason: problem) }
+        let found: [AMQPURI]
+        do { found = try await addresses() } catch {
+            throw error.isOfAddress ? .notBegun(what, reason: error.message) : error
+        }
+        // A read-only console reads streams too.
+        let proof = await BrokerProof(origin, at: endpoint, onlyReads: isStream)
+        var failure = EndpointError.notBegun(what, reason: "no AMQP address is known")
+        for var uri in found {
+            uri.virtualHost = object.vhost
+            let route = [endpoint.address, "\(uri)", object.vhost]
+            var connection: ClientConnection?
+            do {
+                let isProven = isStream && provenForStreams.withLock { $0.contains(route) }
+                let opened = try await proof.open(uri, isProven: isProven)
+                connection = opened
+                provenForStreams.withLock { _ = $0.insert(route) }
+                return try await begin(opened)
+            } catch {
+                await connection?.close()
+                if Task.isCancelled { throw .cancelled }
+                if let refusal = EndpointError(ending: what, error) { throw refusal }
+                failure = .notBegun(what, reason: "\(error); --amqp names another address")
+            }
+        }
+        throw failure
+    }
+}
+
+/// Reads a stream. An acknowledgement removes nothing from a stream: it only asks for more messages.
+private struct StreamSource: MessageSource {
+    private static let prefetch: UInt16 = 100
+
+    let inbox: Inbox
+
+    static func begin(_ name: String, from start: StreamStart, into inbox: Inbox) async throws(ClientError) -> Self {
+        try await inbox.consume(name, prefetch: prefetch, isStream: true, ["x-stream-offset": argument(start)])
+        return StreamSource(inbox: inbox)
+    }
+
+    private static func argument(_ start: StreamStart) -> FieldValue {
+        switch start {
+        case .first: .string("first")
+        case .last: .string("last")
+        case .next: .string("next")
+        case .offset(let offset): .int64(Int64(max(0, offset)))
+        case .time(let seconds): .timestamp(UInt64(clamping: seconds))
+        // LavinMQ does not know RabbitMQ's intervals, such as "15m".
+        case .ago(let seconds): .timestamp(UInt64(clamping: Int(Date().timeIntervalSince1970) - max(0, seconds)))
+        }
+    }
+
+    func dequeue(atMost count: Int) throws(EndpointError) -> [ReadMessage] {
+        try inbox.dequeue(atMost: count, acknowledgeAfter: .zero)
+    }
+
+    func close() async { await inbox.close() }
+}

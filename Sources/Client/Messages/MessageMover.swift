@@ -1,0 +1,167 @@
+internal import NIOCore
+internal import NIOPosix
+internal import Synchronization
+package import WarrenAMQPClient
+package import WarrenManagementModel
+package import WarrenMessagesModel
+
+/// Moves messages over AMQP: publishes each at its new place, and acknowledges it at the old one after the confirm.
+///
+/// Properties and headers stay the same, byte for byte, with these exceptions. The broker's own counters are removed
+/// (`x-acquired-count`, `x-delivery-count`). `CC` and `BCC` become `CC-moved` and `BCC-moved`, or the message would be
+/// copied again. Sending back moves the deaths into ``MoveOrder/previousDeathsHeader``. A message with another user's
+/// `user-id` is not moved, because RabbitMQ refuses it.
+package final class MessageMover: MessageMoving {
+    /// Returns the broker's AMQP addresses. Called for each move, because nodes come and go.
+    package typealias Addresses = @Sendable () async throws(EndpointError) -> [AMQPURI]
+
+    /// Where the addresses come from. An address that is shown to reach another broker than management is never used.
+    package enum Origin: Sendable {
+        /// The broker's list of listeners: an address is used only if it is proven to reach that broker.
+        case listeners
+        /// The user: an address is also used where no proof is possible.
+        case user
+        /// The broker in this process: its addresses need no proof.
+        case thisProcess
+    }
+
+    let addresses: Addresses
+    let origin: Origin
+    /// The endpoint, address and vhost of each proof for reading a stream. Such a proof takes seconds.
+    let provenForStreams = Mutex<Set<[String]>>([])
+    private let fallback: (any MessageMoving)?
+
+    /// A mover that uses the first address that answers, and ignores the virtual hosts of the addresses. If none
+    /// answers, the fallback moves the messages.
+    package init(fallback: (any MessageMoving)? = nil, origin: Origin = .listeners, addresses: @escaping Addresses) {
+        self.addresses = addresses
+        self.origin = origin
+        self.fallback = fallback
+    }
+
+    /// The addresses for another AMQP client, such as a drill, each with this vhost or else with its own. An address
+    /// that the user has named may be down now, and serve later.
+    ///
+    /// - Throws: If an address reaches another broker than `endpoint`, or may do so.
+    package func provenAddresses(
+        in vhost: String?, at endpoint: any Inspecting
+    ) async throws(EndpointError) -> [AMQPURI] {
+        var found = try await addresses()
+        let proof = await BrokerProof(origin, at: endpoint, onlyReads: false)
+        for place in found.indices {
+            found[place].virtualHost = vhost ?? found[place].virtualHost
+            do {
+                try await proof.open(found[place]).close()
+            } catch let error as BrokerProof.Unproven {
+                throw .notBegun("the login", reason: error.reason)
+            } catch let error as EndpointError {
+                throw error
+            } catch {
+                if origin == .listeners { throw .notBegun("the login", reason: "\(error)") }
+            }
+        }
+        return found
+    }
+
+    /// Another broker as the target of a move.
+    package struct Destination: Sendable {
+        fileprivate let mover: MessageMover
+        fileprivate let endpoint: any Inspecting
+        fileprivate let vhost: String
+
+        /// The broker of this mover and this endpoint.
+        package init(_ mover: MessageMover, at endpoint: any Inspecting, vhost: String) {
+            (self.mover, self.endpoint, self.vhost) = (mover, endpoint, vhost)
+        }
+    }
+
+    /// Moves messages; see ``MessageMoving``. Listed messages can only be copied: their reader holds them.
+    /// - Throws: Where no address answers, or where the broker refuses to begin.
+    package func move(
+        _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
+    ) async throws(EndpointError) -> MoveTally {
+        guard order.keeps || order.listed.isEmpty else {
+            throw .notBegun("the move", reason: "the messages are not held")
+        }
+        do throws(EndpointError) {
+            return try await run(.read(order, at: endpoint), at: endpoint, hold: nil, to: nil, report: report)
+        } catch let failure {
+            guard let fallback, order.source == .queue, order.publishes, failure.isOfAddress else { throw failure }
+            do throws(EndpointError) {
+                return try await fallback.move(order, at: endpoint, report: report)
+            } catch .notBegun(let what, let reason) {
+                throw .notBegun(what, reason: "\(reason); over AMQP: \(failure.message)")
+            }
+        }
+    }
+
+    /// Carries out a plan that was just read, with the same promises. `destination` must be that of the plan.
+    package func move(
+        _ plan: MovePlan, at endpoint: any Inspecting, to destination: Destination?,
+        report: @escaping @Sendable (MoveTally) -> Void
+    ) async throws(EndpointError) -> MoveTally {
+        try await run(plan, at: endpoint, hold: nil, to: destination, report: report)
+    }
+
+    /// See ``MovePlan/read(_:at:to:)``.
+    package func plan(
+        _ order: MoveOrder, at endpoint: any Inspecting, to other: Destination?
+    ) async throws(EndpointError) -> MovePlan {
+        try await MovePlan.read(order, at: endpoint, to: other.map { ($0.endpoint, $0.vhost) })
+    }
+
+    func run(
+        _ plan: MovePlan, at endpoint: any Inspecting, hold: QueueHold?, to other: Destination?,
+        report: @escaping @Sendable (MoveTally) -> Void
+    ) async throws(EndpointError) -> MoveTally {
+        let order = plan.order
+        if order.listed.contains(where: { $0.isCut || $0.header.isEmpty }) {
+            throw .notBegun("the move", reason: "only a part of a message was read")
+        }
+        let (loop, own) = (
+            MultiThreadedEventLoopGroup.singleton.next(), Destination(self, at: endpoint, vhost: order.from.vhost)
+        )
+        var (consuming, publishing): (MoveRun.End?, MoveRun.End?)
+        let result: Result<MoveTally, EndpointError>
+        do {
+            if order.source == .queue { consuming = try await Self.connect(to: own, on: loop) }
+            if order.publishes { publishing = try await Self.connect(to: other ?? own, on: loop) }
+            let run = try await MoveRun.prepare(
+                plan, consuming: consuming, hold: hold, publishing: publishing, on: loop, report: report)
+            result = .success(await run.run())
+        } catch {
+            result = .failure(EndpointError(ending: "the move", error) ?? .unreachable("AMQP", reason: "\(error)"))
+        }
+        for end in [consuming, publishing] { await end?.connection.close() }
+        return try result.get()
+    }
+
+    /// Connects to the first address of a broker that answers.
+    private static func connect(to broker: Destination, on loop: any EventLoop) async throws -> MoveRun.End {
+        let found = try await broker.mover.addresses()
+        let proof = await BrokerProof(broker.mover.origin, at: broker.endpoint, onlyReads: false)
+        var failure = EndpointError.unreachable("AMQP", reason: "no address is known")
+        for var uri in found {
+            uri.virtualHost = broker.vhost
+            do {
+                return MoveRun.End(connection: try await proof.open(uri, on: loop), uri: uri, endpoint: broker.endpoint)
+            } catch {
+                if let refusal = EndpointError(ending: "the move", error) { throw refusal }
+                let atProxy = if case ClientError.proxyFailed = error { true } else { false }
+                failure = .unreachable("\(uri)", reason: "\(error)", atProxy: atProxy)
+            }
+        }
+        throw failure
+    }
+}
+
+extension EndpointError {
+    /// Whether AMQP cannot be used here: no address answers, or none may be used.
+    var isOfAddress: Bool {
+        switch self {
+        case .unreachable: true
+        case .refused(let resource, _): resource.hasPrefix("AMQP at ")
+        default: false
+        }
+    }
+}

@@ -1,0 +1,175 @@
+internal import NIOCore
+internal import WarrenManagementModel
+internal import WarrenMessagesModel
+
+/// Tracks each message of a move and decides when to acknowledge it, without sockets or clocks.
+///
+/// A message is published first, and acknowledged in its queue only after its new place has confirmed it. So it is
+/// always in at least one of the two places.
+struct MoveLedger {
+    /// An acknowledgement to send to the queue that the messages came from.
+    struct Acknowledgement: Hashable {
+        let tag: UInt64
+        /// All up to this tag.
+        let multiple: Bool
+    }
+
+    private enum State: Hashable {
+        /// It was published, and is unanswered or confirmed.
+        case taken
+        /// No queue takes it.
+        case returned
+        /// The new place refused it.
+        case refused
+        /// It is unknown whether its new place has it.
+        case unsure
+        /// It is settled, but an earlier message is not.
+        case settled
+    }
+
+    private struct Published {
+        let tag: UInt64
+        let fingerprint: Int
+        var state = State.taken
+        var isAnswered = false
+
+        var isWaiting: Bool { state == .taken && !isAnswered }
+    }
+
+    /// Published messages that are not settled in their queue, in order.
+    private var published = CircularBuffer<Published>()
+    /// The first one's sequence number in confirm mode.
+    private var firstSequence: UInt64 = 1
+    /// The lowest tag of the deliveries that are held until the end.
+    private var firstHeld: UInt64?
+    /// Whether messages are copied instead of moved.
+    private let keeps: Bool
+    /// How many more may be acknowledged while the queue still delivers; nil for any number. After each acknowledgement
+    /// the broker delivers another message, which may be more than were ordered.
+    private var allowance: Int?
+
+    /// The progress so far.
+    private(set) var tally = MoveTally()
+    /// Messages published and not answered yet.
+    private(set) var unanswered = 0
+    /// Messages published and not settled in their queue: these may be at both places.
+    var unsettled: Int { published.count }
+    /// Whether the new place refused a message.
+    private(set) var isRefused = false
+
+    init(keeps: Bool, allowance: Int?) {
+        self.keeps = keeps
+        self.allowance = allowance
+    }
+
+    /// Messages that are being moved or have been moved.
+    private(set) var taken = 0
+
+    /// Whether deliveries are held that must be requeued.
+    var holdsAny: Bool { firstHeld != nil }
+
+    /// A delivery stays in its queue; it is held until the end. Without a reason it came after the move had enough.
+    mutating func hold(_ tag: UInt64, _ reason: StayReason?) {
+        firstHeld = min(firstHeld ?? tag, tag)
+        guard let reason else { return }
+        tally.seen += 1
+        tally.staying[reason, default: 0] += 1
+    }
+
+    /// A delivery was published at its new place. The fingerprint identifies it if the broker returns it.
+    mutating func publish(_ tag: UInt64, fingerprint: Int) {
+        tally.seen += 1
+        unanswered += 1
+        taken += 1
+        published.append(Published(tag: tag, fingerprint: fingerprint))
+    }
+
+    /// The broker returned a message because no queue takes it; its confirm follows. Returns false if no published
+    /// message has this fingerprint.
+    mutating func comeBack(fingerprint: Int) -> Bool {
+        guard let place = published.firstIndex(where: { $0.isWaiting && $0.fingerprint == fingerprint }) else {
+            return false
+        }
+        stay(place, .returned)
+        return true
+    }
+
+    /// All messages that have no answer yet stay in their queue, whatever the answer will be.
+    mutating func doubtUnanswered() {
+        for place in published.indices where published[place].isWaiting { stay(place, .unsure) }
+    }
+
+    /// The new place confirmed or refused the message with this number, or with `multiple` all up to it. Returns the
+    /// acknowledgements to send.
+    mutating func answer(_ sequence: UInt64, multiple: Bool, isConfirm: Bool) -> [Acknowledgement] {
+        guard sequence >= firstSequence, sequence - firstSequence < UInt64(published.count) else { return [] }
+        let last = Int(sequence - firstSequence)
+        for offset in (multiple ? 0 : last)...last {
+            let place = published.index(published.startIndex, offsetBy: offset)
+            guard !published[place].isAnswered else { continue }
+            published[place].isAnswered = true
+            unanswered -= 1
+            if !isConfirm, published[place].state == .taken {
+                stay(place, .refused)
+                isRefused = true
+            }
+        }
+        return settle()
+    }
+
+    private mutating func stay(_ place: CircularBuffer<Published>.Index, _ state: State) {
+        published[place].state = state
+        taken -= 1
+    }
+
+    /// The queue is told to stop delivering: acknowledgements wait until it has, so that most of them become one.
+    mutating func holdAcknowledgements() { allowance = 0 }
+
+    /// The queue has stopped delivering, so acknowledgements wait no longer. Returns those that had to wait, even for
+    /// messages behind unanswered ones.
+    mutating func deliveriesEnded() -> [Acknowledgement] {
+        allowance = nil
+        var acknowledgements = settle()
+        for place in published.indices where published[place].isAnswered && published[place].state == .taken {
+            published[place].state = .settled
+            tally.moved += 1
+            if !keeps { acknowledgements.append(Acknowledgement(tag: published[place].tag, multiple: false)) }
+        }
+        return acknowledgements
+    }
+
+    /// The connections are closed: messages published and not acknowledged may be at both places.
+    mutating func abandon() {
+        tally.unsure += published.count { $0.state == .taken || $0.state == .unsure }
+        published.removeAll()
+    }
+
+    /// Removes answered messages from the front, in order, and returns their acknowledgements.
+    private mutating func settle() -> [Acknowledgement] {
+        var acknowledgements: [Acknowledgement] = []
+        var upTo: UInt64?
+        while let next = published.first, next.isAnswered, allowance != 0 {
+            published.removeFirst()
+            firstSequence += 1
+            if next.state == .settled { continue }
+            guard next.state == .taken else {
+                firstHeld = min(firstHeld ?? next.tag, next.tag)
+                if next.state == .returned { tally.staying[.unroutable, default: 0] += 1 }
+                if next.state == .unsure { tally.unsure += 1 }
+                continue
+            }
+            tally.moved += 1
+            if keeps {
+                firstHeld = min(firstHeld ?? next.tag, next.tag)
+            } else if let firstHeld, firstHeld < next.tag {
+                acknowledgements.append(Acknowledgement(tag: next.tag, multiple: false))
+                allowance? -= 1
+            } else {
+                upTo = next.tag
+                allowance? -= 1
+            }
+        }
+        if let upTo { acknowledgements.insert(Acknowledgement(tag: upTo, multiple: true), at: 0) }
+        return acknowledgements
+    }
+}

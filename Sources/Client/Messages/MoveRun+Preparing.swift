@@ -1,0 +1,74 @@
+internal import NIOCore
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+internal import WarrenManagementModel
+internal import WarrenMessagesModel
+internal import WarrenTopology
+
+extension MoveRun {
+    /// A connection with its user and vhost, and the management endpoint of its broker.
+    struct End {
+        let connection: ClientConnection
+        let uri: AMQPURI
+        let endpoint: any Inspecting
+    }
+
+    /// Checks both ends of a move and measures its target. No message is touched yet.
+    ///
+    /// - Parameters:
+    ///   - consuming: On `loop`; needed if the source is a queue.
+    ///   - publishing: On `loop`; needed if the target is a broker.
+    /// - Throws: A `ClientError` if the broker refuses, a `MessageFileError`, or an `EndpointError` if a limited target
+    ///   cannot be measured.
+    static func prepare(
+        _ plan: MovePlan, consuming: End?, hold: QueueHold?, publishing: End?, on loop: any EventLoop,
+        report: @escaping @Sendable (MoveTally) -> Void
+    ) async throws -> MoveRun {
+        var order = plan.order
+        var (target, broker): (any MoveTarget, Publishing?) = (NoTarget(), nil)
+        if let publishing { (target, broker) = try await prepareTarget(of: plan, at: publishing) }
+        let channel = try await consuming?.connection.openChannel()
+        let start = try await channel?.count(order.from.name)
+        if let waiting = start?.ready {
+            // Otherwise the move might never end: messages may fail at the target and come back, and publishers may keep up.
+            order.count = min(order.count, waiting)
+            // A message that is delivered and requeued may lose its place, and count towards a delivery limit.
+            if let queue = plan.targetQueue, let capacity = plan.capacity(of: queue), let room = broker?.room,
+                let spare = room.spareLength(of: queue.queue, capacity), spare < order.count,
+                order.selection.isEmpty || spare == 0
+            {
+                broker?.cutShort = room.reasonToStop(at: queue.queue, capacity)
+                order.count = spare
+            }
+        }
+        if case .file(let path) = order.target {
+            target = FileTarget(try MessageFileWriter(path: path, mayExist: !order.keeps), from: order.from)
+        }
+        let safety = try SafetyCopy(plan)
+        let source: any MoveSource
+        if let channel, let start {
+            source = QueueSource(order, on: channel, isAutoDelete: plan.source?.isAutoDelete != false, start: start)
+        } else if case .file(let file) = order.source {
+            source = try FileSource(file, order, target: publishing?.endpoint.address ?? "")
+        } else {
+            source = ListedSource(order.listed, heldBy: hold)
+        }
+        return MoveRun(
+            order, plan, from: source, to: target, publishing: broker, safety: safety, on: loop, report: report)
+    }
+
+    private static func prepareTarget(of plan: MovePlan, at end: End) async throws -> (BrokerTarget, Publishing) {
+        let channel = try await end.connection.openChannel()
+        let meter = QueueMeter(channel: try await end.connection.openChannel(), endpoint: end.endpoint)
+        var room = TargetRoom(source: plan.isAway || plan.order.isRestore ? nil : plan.order.from.name)
+        if let queue = plan.targetQueue {
+            try await channel.call(QueueDeclare(queue: queue.queue.name, passive: true))
+            if let capacity = plan.capacity(of: queue), !capacity.dropsAtOnce {
+                let request = room.fullMeasurement(of: queue.queue, capacity)
+                room.record(try await meter.measure(request), for: request)
+            }
+        }
+        let user = end.uri.hasExternalLogin ? nil : end.uri.user
+        return (BrokerTarget(channel), Publishing(user: user, room: room, meter: meter))
+    }
+}

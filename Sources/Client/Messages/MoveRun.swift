@@ -1,0 +1,432 @@
+internal import Foundation
+internal import NIOCore
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+internal import WarrenManagementModel
+internal import WarrenMessagesModel
+internal import WarrenTopology
+
+/// One move from a source to a target: a message is acknowledged at the one only after the other has confirmed it.
+///
+/// All state belongs to one event loop, which is also that of the connections.
+final class MoveRun: @unchecked Sendable {
+    /// How long the new place may confirm nothing, unless the broker has blocked the connection.
+    private static let patience: TimeAmount = .seconds(30)
+    /// How long a stopped move waits for confirms.
+    private static let stopPatience: TimeAmount = .seconds(5)
+    /// How long the consumers of a full queue at the target may make no room.
+    private static let roomPatience: TimeAmount = .seconds(10)
+    private static let reportInterval: TimeAmount = .milliseconds(200)
+
+    /// What a move must mind on the broker that it publishes to.
+    struct Publishing {
+        /// The user of the connection; nil after a login by certificate, which may stand for any user.
+        let user: String?
+        var room: TargetRoom
+        let meter: QueueMeter
+        /// Why the order's count is lower than the user's; nil if it is not.
+        var cutShort: String?
+    }
+
+    /// The plan's order, with the count that the source and the target allow.
+    private let order: MoveOrder
+    private var router: MoveRouter
+    private let safety: SafetyCopy
+    /// See ``MovePlan/notableTexts``; nil if the properties of every message are decoded.
+    private let notableTexts: [[UInt8]]?
+    private let source: any MoveSource
+    private let target: any MoveTarget
+    private let loop: any EventLoop
+    private let report: @Sendable (MoveTally) -> Void
+    /// Nil if the target is no broker.
+    private var publishing: Publishing?
+
+    private(set) var ledger: MoveLedger
+    /// When a message last came, or was answered.
+    private(set) var heardAt = NIODeadline.now()
+    /// Why the first postponed delivery waits; nil if it waits only for the window.
+    private var shortage: TargetRoom.Shortage?
+    private var isMeasuring = false
+    private var hasBegun = false
+    private var isTaking = true
+    private var isStopped = false
+    private var isFinished = false
+    private var failure: ClientError?
+    private var problem: String?
+    /// Deliveries that arrived while the window or the target was full.
+    private var postponed = CircularBuffer<(delivery: KeptDelivery, message: ReadMessage)>()
+    /// The messages that the source has given, and how many were sent back to each queue.
+    private var received = 0
+    private var destinations: [ExactName: Int] = [:]
+    private var reported: MoveTally?
+    private var waiter: (isOver: @Sendable () -> Bool, continuation: CheckedContinuation<Void, Never>)?
+    private var properties = WireWriter()
+
+    init(
+        _ order: MoveOrder, _ plan: MovePlan, from source: any MoveSource, to target: any MoveTarget,
+        publishing: Publishing?, safety: SafetyCopy, on loop: any EventLoop,
+        report: @escaping @Sendable (MoveTally) -> Void
+    ) {
+        (self.order, self.source, self.target, self.publishing) = (order, source, target, publishing)
+        (self.loop, self.report, self.safety, router) = (loop, report, safety, MoveRouter(plan))
+        notableTexts = plan.readsAllProperties ? nil : plan.notableTexts.map { Array($0.utf8) }
+        ledger = MoveLedger(keeps: order.keeps, allowance: source.allowance)
+    }
+
+    /// Moves messages until the order is done. Cancelling the task ends the move in order.
+    func run() async -> MoveTally {
+        await withTaskCancellationHandler {
+            await move()
+        } onCancel: {
+            soon { [self] in
+                isStopped = true
+                wake()
+            }
+        }
+    }
+
+    private func move() async -> MoveTally {
+        await onLoop { [self] in tick() }
+        do throws(ClientError) {
+            try await target.begin(for: self)
+            try await source.begin(for: self)
+            await onLoop { [self] in
+                hasBegun = true
+                goOn()
+            }
+            await wait { [self] in hasEnough }
+            await onLoop { [self] in stopTaking() }
+            try await source.stop(for: self)
+            // Acknowledge the confirmed messages before waiting for the others: messages that are not acknowledged when the
+            // process ends are at both places.
+            await onLoop { [self] in acknowledge(ledger.deliveriesEnded()) }
+            await wait { [self] in ledger.unanswered == 0 || hasWaitedEnough }
+            let held = await onLoop { [self] in
+                acknowledge(ledger.deliveriesEnded())
+                return ledger.unanswered == 0 && ledger.holdsAny ? received - (order.keeps ? 0 : ledger.tally.moved) : 0
+            }
+            try await source.end(puttingBack: held, safety)
+        } catch {
+            await onLoop { [self] in fail(error) }
+        }
+        var (tally, meter) = await onLoop { [self] in (finish(), publishing?.meter) }
+        await target.finish()
+        if let risk = await safety.finish(meter: meter) { tally.atRisk = [risk] }
+        return tally
+    }
+
+    // MARK: For the source and the target
+
+    /// Whether the source should give another message now.
+    var takesMore: Bool { hasBegun && wantsMore && !isFull && postponed.isEmpty && target.isWritable }
+
+    func receive(_ delivery: ClientChannel.Delivery) {
+        received += 1
+        let message = read(delivery.message)
+        if order.source == .queue {
+            safety.add(delivery, whenReturned: router.plan.losses(returning: message, isHeld: order.keeps))
+        }
+        let mustWait = isTaking && (isFull || !postponed.isEmpty)
+        if mustWait || !handle(delivery, message) { postponed.append((KeptDelivery(delivery), message)) }
+        steer()
+    }
+
+    /// The target has confirmed or refused a message; with `multiple`, all up to it.
+    func answer(_ number: UInt64, multiple: Bool, isConfirm: Bool) {
+        guard safety.guardsTarget else { return settle(number, multiple: multiple, isConfirm: isConfirm) }
+        // A message that the target could drop leaves its queue only once its copy is on the disk.
+        safety.flush { [self] failure in
+            soon { [self] in
+                if let failure {
+                    ledger.doubtUnanswered()
+                    end(because: failure.description)
+                }
+                settle(number, multiple: multiple, isConfirm: isConfirm)
+                goOn()
+            }
+        }
+    }
+
+    private func settle(_ number: UInt64, multiple: Bool, isConfirm: Bool) {
+        guard !isFinished else { return }
+        heardAt = .now()
+        acknowledge(ledger.answer(number, multiple: multiple, isConfirm: isConfirm))
+        if ledger.isRefused { end(because: "the new place refuses messages; it may be full") }
+    }
+
+    /// The broker has returned a message.
+    func comeBack(_ message: ClientMessage) {
+        // Behind class, weight and size of the body.
+        let properties = UnsafeRawBufferPointer(rebasing: message.header.dropFirst(12))
+        if let fingerprint = fingerprint(message.published.routingKey, properties, message.body),
+            ledger.comeBack(fingerprint: fingerprint)
+        {
+            return
+        }
+        // Any message without an answer may be the returned one.
+        ledger.doubtUnanswered()
+        switch order.target {
+        // LavinMQ also returns a message that a full queue refuses.
+        case .queue(let name): end(because: "the queue '\(name)' is gone or full, or its bindings have changed")
+        case .origin: end(because: "a queue that messages go back to is gone or full, or its bindings have changed")
+        default: end(because: "a message came back that looks like none of those that were sent")
+        }
+    }
+
+    /// Takes the postponed deliveries that can go now, and asks for more.
+    @Sendable func goOn() {
+        guard !isFinished else { return }
+        while !isFull, shortage == nil, let (next, message) = postponed.first {
+            next.give { if handle($0, message) { postponed.removeFirst() } }
+        }
+        source.supply(self)
+        safety.flushIfNeeded { [self] failure in soon { [self] in end(because: failure.description) } }
+        // A queue that was just found full is measured again at the next tick.
+        if shortage?.reason == nil { measure() }
+        steer()
+        wake()
+    }
+
+    func end(because reason: String) {
+        problem = problem ?? reason
+        wake()
+    }
+
+    /// A connection or a channel has ended.
+    func fail(_ error: ClientError) {
+        failure = failure ?? error
+        wake()
+    }
+
+    /// Runs work on the loop, after what it does now.
+    func soon(_ work: @escaping @Sendable () -> Void) { loop.execute(work) }
+
+    /// Returns once `isOver` is true. It is checked after each event, and a few times a second.
+    func wait(until isOver: @escaping @Sendable () -> Bool) async {
+        await withCheckedContinuation { continuation in
+            soon { [self] in
+                waiter = (isOver, continuation)
+                wake()
+            }
+        }
+    }
+
+    // MARK: On the loop
+
+    /// Whether the window is full: its messages may be at both places if the process is killed.
+    private var isFull: Bool { ledger.unsettled >= MoveOrder.window }
+
+    /// Decodes as much of a message as the plan needs.
+    private func read(_ message: ClientMessage) -> ReadMessage {
+        if let notableTexts, let scan = try? ContentHeaderScan(payload: message.header), scan.expiration == nil,
+            !scan.hasAddresses, !notableTexts.contains(where: message.header.has)
+        {
+            return ReadMessage(addressOf: message)
+        }
+        return ReadMessage(message, keptBytes: order.selection.isEmpty ? 0 : .max)
+    }
+
+    /// A delivery stays in its queue. See ``MoveLedger/hold(_:_:)``.
+    private func hold(_ delivery: ClientChannel.Delivery, _ message: ReadMessage, _ reason: StayReason?) {
+        ledger.hold(delivery.tag, reason)
+        if order.source == .queue {
+            safety.add(delivery, whenReturned: router.plan.losses(returning: message, isHeld: true))
+        }
+    }
+
+    /// Passes a delivery on, or holds it. Returns false if it must wait for room at the target.
+    private func handle(_ delivery: ClientChannel.Delivery, _ message: ReadMessage) -> Bool {
+        do throws(WireError) {
+            if !isTaking || ledger.taken >= order.count || holdsAll || hasSeenAll {
+                hold(delivery, message, nil)
+            } else if let reason = try passOn(delivery, message) {
+                hold(delivery, message, reason)
+                source.passOver(delivery.tag)
+            }
+        } catch {
+            hold(delivery, message, .unroutable)
+            end(because: "a message has properties that cannot be read")
+        }
+        guard isTaking, let shortage else {
+            heardAt = .now()
+            return true
+        }
+        if let reason = shortage.reason, !shortage.mayPass || NIODeadline.now() - heardAt > Self.roomPatience {
+            end(because: reason)
+        }
+        return false
+    }
+
+    /// Measures the queue that lacks room, once all published messages count in its length.
+    private func measure() {
+        guard wantsMore, !isMeasuring, ledger.unanswered == 0, let request = shortage?.request, let publishing else {
+            return
+        }
+        isMeasuring = true
+        Task { [self, meter = publishing.meter] in
+            do throws(EndpointError) {
+                let length = try await meter.measure(request)
+                soon { [self] in
+                    self.publishing?.room.record(length, for: request)
+                    (isMeasuring, shortage) = (false, nil)
+                    goOn()
+                }
+            } catch {
+                soon { [self] in if wantsMore { end(because: error.reason) } }
+            }
+        }
+    }
+
+    /// Gives a message to the target; returns the reason if it stays. Sets `shortage` if it must wait.
+    private func passOn(_ delivery: ClientChannel.Delivery, _ message: ReadMessage) throws(WireError) -> StayReason? {
+        let placement: Placement
+        switch router.decide(message) {
+        case .stays(let reason): return reason
+        case .goes(let decided): placement = decided
+        }
+        let header = delivery.message.header
+        if let publishing, let claimed = try ContentHeaderScan(payload: header).userID,
+            publishing.user.map({ claimed.elementsEqual($0.utf8) }) != true
+        {
+            return .foreignUser
+        }
+        let blindCopyBytes = try rewriteProperties(of: header, message, for: placement)
+        shortage = publishing?.room.reserve(
+            in: placement.limits, propertyBytes: properties.count - blindCopyBytes,
+            bodyBytes: order.body?.count ?? delivery.body.count)
+        guard shortage == nil else { return nil }
+        safety.add(delivery, whenAdded: router.plan.losses(adding: message, at: placement), to: placement.queues)
+        if order.target == .origin { destinations[placement.queues[0].queue.name.exact, default: 0] += 1 }
+        func put(_ body: UnsafeRawBufferPointer) {
+            ledger.publish(delivery.tag, fingerprint: fingerprint(placement.key, properties.bytes, body) ?? 0)
+            target.put(placement, properties: properties.bytes, body: body, for: self)
+        }
+        if let body = order.body { body.withUnsafeBytes(put) } else { put(delivery.body) }
+        return nil
+    }
+
+    /// Writes the properties to publish into ``properties``. Returns how many of their bytes the broker takes off again.
+    private func rewriteProperties(
+        of header: UnsafeRawBufferPointer, _ message: ReadMessage, for placement: Placement
+    ) throws(WireError) -> Int {
+        var added = FieldTable()
+        let deaths =
+            order.target == .origin
+            ? message.properties.headers?.pairs.filter { ReadMessage.isDeathHeader($0.name) } : nil
+        if let deaths, !deaths.isEmpty { added[MoveOrder.previousDeathsHeader] = .table(FieldTable(deaths)) }
+        let change = added.isEmpty ? HeaderChange.forRepublishing : HeaderChange.forSendingBack
+        let keys = placement.blindCopies
+        if !keys.isEmpty { added["BCC"] = .array(keys.map(FieldValue.bytes)) }
+        properties.reset()
+        try ContentHeader.rewriteProperties(of: header, into: &properties, adding: added, change)
+        // The name with its length, then the type and the length of the array and of each string.
+        return keys.isEmpty ? 0 : keys.reduce(4 + 5) { $0 + 5 + $1.count }
+    }
+
+    /// By which a returned message is known. Only an exchange may return some messages and take others.
+    private func fingerprint(_ key: RoutingKey, _ properties: UnsafeRawBufferPointer, _ body: UnsafeRawBufferPointer)
+        -> Int?
+    {
+        guard case .exchange = order.target else { return nil }
+        var hasher = Hasher()
+        hasher.combine(key)
+        hasher.combine(bytes: properties)
+        hasher.combine(bytes: body)
+        return hasher.finalize()
+    }
+
+    private func acknowledge(_ acknowledgements: [MoveLedger.Acknowledgement]) {
+        for one in acknowledgements {
+            source.acknowledge(one.tag, multiple: one.multiple)
+            safety.markLeft(one.tag, multiple: one.multiple)
+        }
+    }
+
+    /// Reads the queue only while the new place keeps up.
+    private func steer() { source.steer(isReading: !isTaking || target.isWritable && postponed.isEmpty) }
+
+    private func stopTaking() {
+        isTaking = false
+        ledger.holdAcknowledgements()
+        while let (next, message) = postponed.popFirst() { next.give { hold($0, message, nil) } }
+        steer()
+        heardAt = .now()
+    }
+
+    private func finish() -> MoveTally {
+        isFinished = true
+        ledger.abandon()
+        var tally = ledger.tally
+        tally.problem = problem ?? failure.map { "\($0)" } ?? (tally.seen >= order.count ? publishing?.cutShort : nil)
+        if tally.moved == destinations.values.reduce(0, +) { tally.destinations = destinations }
+        source.finish(&tally)
+        return tally
+    }
+
+    // MARK: Waiting
+
+    /// Whether the source should deliver more. `isTaking` becomes false later: on a busy machine, `move` may go on only
+    /// after many seconds.
+    private var wantsMore: Bool { isTaking && !hasEnough }
+
+    /// Whether nothing more is to be taken from the source.
+    private var hasEnough: Bool {
+        if isStopped || failure != nil || problem != nil || ledger.taken >= order.count { return true }
+        if source.isExhausted, postponed.isEmpty { return true }
+        return holdsAll || hasSeenAll
+    }
+
+    /// Whether as many messages were looked at as the order allows. With a selection, that is all that were ready at the
+    /// beginning: later ones may be those that were just moved, and have failed again.
+    private var hasSeenAll: Bool {
+        source.readyAtStart.map { ledger.tally.seen >= (order.selection.isEmpty ? order.count : $0) } ?? false
+    }
+
+    /// Whether as many messages are held as may be.
+    private var holdsAll: Bool { order.holdsMessages && ledger.tally.held(by: order) >= order.prefetch }
+
+    private var hasWaitedEnough: Bool {
+        if failure != nil { return true }
+        let limit = isStopped ? Self.stopPatience : Self.patience
+        return NIODeadline.now() - heardAt > limit && (isStopped || target.blockedReason == nil)
+    }
+
+    private func wake() {
+        guard let waiter, waiter.isOver() else { return }
+        self.waiter = nil
+        waiter.continuation.resume()
+    }
+
+    private func onLoop<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
+        await withCheckedContinuation { continuation in soon { continuation.resume(returning: work()) } }
+    }
+
+    private func tick() {
+        guard !isFinished else { return }
+        source.tick(self)
+        measure()
+        if wantsMore, ledger.unanswered > 0, hasWaitedEnough {
+            end(because: "nothing was confirmed for \(Self.patience.nanoseconds / 1_000_000_000) s")
+        }
+        var tally = ledger.tally
+        tally.waitsFor = target.blockedReason.map { "the broker takes no messages now: \($0)" } ?? shortage?.reason
+        if tally != reported {
+            reported = tally
+            report(tally)
+        }
+        wake()
+        loop.scheduleTask(in: Self.reportInterval) { [self] in tick() }
+    }
+}
+
+extension UnsafeRawBufferPointer {
+    /// `contains` for a text that is not empty, with the C library's fast search.
+    fileprivate func has(_ text: [UInt8]) -> Bool {
+        guard var start = baseAddress, let end = baseAddress?.advanced(by: count - text.count + 1) else { return false }
+        while start < end, let found = memchr(start, Int32(text[0]), end - start) {
+            if memcmp(found, text, text.count) == 0 { return true }
+            start = UnsafeRawPointer(found) + 1
+        }
+        return false
+    }
+}

@@ -1,0 +1,221 @@
+internal import NIOCore
+internal import Synchronization
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+internal import WarrenManagementModel
+internal import WarrenMessagesModel
+internal import WarrenTopology
+
+/// The first messages of a queue, which stay unacknowledged while they are looked at. A message is known by its delivery
+/// tag, so a move hits exactly the chosen ones, also among equal messages and beside other consumers.
+///
+/// It reads in rounds, each with a consumer of its own, so that the size of the bodies seen so far bounds the next round.
+final class QueueHold: MessageSource, MessageMoving {
+    private struct Contents {
+        var fresh: [ReadMessage] = []
+        var tags: Set<UInt64> = []
+        var (received, unseen, bytes, largest) = (0, 0, 0, 1)
+        var status = HoldStatus()
+        /// Why the messages are no longer held.
+        var failure: String?
+        var reading: Task<Void, Never>?
+        var moves = 0
+        var closing: Task<Void, Never>?
+        /// Ends the hold after ``QueueBehaviour/maxHoldTime``.
+        var timer: Task<Void, any Error>?
+    }
+
+    private static let firstRound = 8
+    private static let maxRound = 500
+    private static let pace: Duration = .milliseconds(20)
+    /// How long a queue with other consumers may deliver nothing: one of them may have it to itself.
+    private static let patience: Duration = .seconds(5)
+
+    private let plan: MovePlan
+    private let safety: SafetyCopy
+    private let connection: ClientConnection
+    private let channel: ClientChannel
+    private let mover: MessageMover
+    private let contents = Mutex(Contents())
+
+    /// Begins to read. An auto-delete queue is read with `basic.get`: the broker would delete it when a consumer leaves.
+    /// - Throws: A `ClientError`, or a `MessageFileError` if the safety copy cannot be made.
+    init(_ plan: MovePlan, on connection: ClientConnection, mover: MessageMover) async throws {
+        (self.plan, self.connection, self.mover) = (plan, connection, mover)
+        channel = try await connection.openChannel()
+        safety = try SafetyCopy(plan)
+        let ready = try await channel.count(queue).ready
+        channel.onLoop { [self] channel in
+            channel.onDelivery = { [weak self] in self?.keep($0) }
+            channel.onCancel = { [weak self] _ in
+                self?.fail("the queue was deleted, or the broker took its messages back")
+            }
+            channel.onBatchEnd = { [weak self] in
+                self?.safety.flushIfNeeded { [weak self] in self?.fail($0.description) }
+            }
+            channel.onEnd = { [weak self] in self?.fail("\($0)") }
+        }
+        let reading = Task { [self] in
+            do throws(ClientError) {
+                try await read(
+                    min(plan.order.count, ready, HoldStatus.maxMessages), usesGet: plan.source?.isAutoDelete != false)
+            } catch {
+                fail("\(error)")
+            }
+            contents.withLock { $0.status.isReading = false }
+        }
+        let timer = Task { [weak self] in
+            try await Task.sleep(for: QueueBehaviour.maxHoldTime)
+            await self?.close()
+            let minutes = Int(QueueBehaviour.maxHoldTime / .milliseconds(1)).asDuration
+            self?.fail("the messages were put back after \(minutes), before the broker's consumer timeout")
+        }
+        contents.withLock { ($0.reading, $0.timer) = (reading, timer) }
+    }
+
+    private var queue: String { plan.order.from.name }
+
+    var hold: HoldStatus? {
+        contents.withLock { contents in
+            var status = contents.status
+            (status.held, status.isReading) = (contents.tags.count, status.isReading || !contents.fresh.isEmpty)
+            status.waiting += contents.unseen
+            return status
+        }
+    }
+
+    /// Why the messages are no longer held; nil while they are.
+    var failure: String? { contents.withLock { $0.failure } }
+
+    private var received: Int { contents.withLock { $0.received } }
+
+    private func keep(_ delivery: ClientChannel.Delivery) {
+        var message = ReadMessage(delivery.message)
+        message.tag = delivery.tag
+        safety.add(delivery, whenReturned: plan.losses(returning: message, isHeld: true))
+        contents.withLock { contents in
+            // Bodies that are much larger than the earlier ones can fill the room within a round. The rest of it is held unseen.
+            if contents.bytes < HoldStatus.maxBytes { contents.fresh.append(message) } else { contents.unseen += 1 }
+            contents.tags.insert(delivery.tag)
+            contents.received += 1
+            contents.bytes += message.size
+            contents.largest = max(contents.largest, message.size)
+        }
+    }
+
+    private func fail(_ reason: String) { contents.withLock { $0.failure = $0.failure ?? reason } }
+
+    private func read(_ count: Int, usesGet: Bool) async throws(ClientError) {
+        var isGiving = true
+        while !Task.isCancelled, failure == nil {
+            let (ready, consumers) = try await channel.count(queue)
+            let round = contents.withLock { contents in
+                contents.status.waiting = ready
+                let room = (HoldStatus.maxBytes - contents.bytes + contents.largest - 1) / contents.largest
+                let pace = min(Self.maxRound, max(Self.firstRound, 3 * contents.received))
+                return min(count - contents.received, ready, room, pace)
+            }
+            guard round > 0, isGiving else { return }
+            let before = received
+            if usesGet {
+                try await channel.call(all: [BasicGet](repeating: BasicGet(queue: queue), count: round))
+                // The last message follows its reply.
+                _ = try await channel.count(queue)
+            } else {
+                try await consume(round, patience: consumers > 0 ? Self.patience : Duration(QueueSource.maxQuiet))
+            }
+            isGiving = received > before
+        }
+    }
+
+    /// The deliveries of a cancelled consumer stay unacknowledged on its channel.
+    private func consume(_ count: Int, patience: Duration) async throws(ClientError) {
+        let (goal, tag) = (received + count, "warren.browser.\(received)")
+        try await channel.call(BasicQos(prefetchCount: UInt16(count)))
+        try await channel.call(BasicConsume(queue: queue, consumerTag: tag))
+        var last = (count: received, at: ContinuousClock.now)
+        while received < goal, failure == nil, .now - last.at < patience, (try? await Task.sleep(for: Self.pace)) != nil
+        {
+            if received > last.count { last = (received, .now) }
+            // Others may have taken the messages, or these have expired.
+            if .now - last.at > .seconds(1), try await channel.count(queue).ready == 0 { break }
+        }
+        try await channel.call(BasicCancel(consumerTag: tag))
+    }
+
+    func dequeue(atMost count: Int) throws(EndpointError) -> [ReadMessage] {
+        try contents.withLock { contents throws(EndpointError) in
+            if let failure = contents.failure { throw .unreachable("AMQP", reason: failure) }
+            defer { contents.fresh.removeFirst(min(count, contents.fresh.count)) }
+            return Array(contents.fresh.prefix(count))
+        }
+    }
+
+    // MARK: Moving
+
+    /// Moves the listed messages of an order, which must all be held, and then its ``MoveOrder/remainder``.
+    func move(
+        _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
+    ) async throws(EndpointError) -> MoveTally {
+        let reading = try contents.withLock { contents throws(EndpointError) in
+            guard contents.failure == nil, contents.closing == nil,
+                order.listed.allSatisfy({ $0.tag.map(contents.tags.contains) == true })
+            else { throw .notBegun("the move", reason: "the messages are no longer held; read the queue again") }
+            contents.moves += 1
+            return contents.reading
+        }
+        defer { contents.withLock { $0.moves -= 1 } }
+        // Each acknowledgement would let a consumer take one more message than it may.
+        reading?.cancel()
+        await reading?.value
+        let tally = try await mover.run(.read(order, at: endpoint), at: endpoint, hold: self, to: nil, report: report)
+        guard order.remainder > 0, tally.problem == nil, !Task.isCancelled else { return tally }
+        // The messages that stay are still held, so they are not read a second time.
+        var rest = order
+        (rest.source, rest.count, rest.remainder) = (.queue, order.remainder, 0)
+        var restTally = MoveTally()
+        do throws(EndpointError) {
+            restTally = try await mover.run(.read(rest, at: endpoint), at: endpoint, hold: nil, to: nil) {
+                report(tally.followed(by: $0))
+            }
+        } catch {
+            restTally.problem = error.message
+        }
+        restTally.beyondLimit += min(contents.withLock { $0.unseen }, max(0, order.remainder - restTally.seen))
+        return tally.followed(by: restTally)
+    }
+
+    func acknowledge(_ tags: [UInt64]) {
+        let held = contents.withLock { contents in tags.compactMap { contents.tags.remove($0) } }
+        for tag in held { safety.markLeft(tag, multiple: false) }
+        channel.onLoop { for tag in held { $0.acknowledge(tag, multiple: false) } }
+    }
+
+    /// The queue answers after it has handled the acknowledgements.
+    func awaitAcknowledgements() async throws(ClientError) { _ = try await channel.count(queue) }
+
+    /// Waits for a move that runs, whose messages would otherwise be at both places.
+    func close() async {
+        let closing = contents.withLock { contents in
+            // A new task, because this one may be cancelled.
+            let closing = contents.closing ?? Task { [reading = contents.reading] in await putBack(after: reading) }
+            contents.closing = closing
+            contents.timer?.cancel()
+            return closing
+        }
+        await closing.value
+    }
+
+    private func putBack(after reading: Task<Void, Never>?) async {
+        reading?.cancel()
+        await reading?.value
+        while contents.withLock({ $0.moves > 0 }) { try? await Task.sleep(for: Self.pace) }
+        // RabbitMQ 4.3 counts a failed delivery for what a closing channel still holds, but not for a nack. If this fails,
+        // the broker has taken the messages back already, and the safety copy stays.
+        let held = contents.withLock { $0.tags.count }
+        if held > 0 { try? await safety.giveBack(held, on: channel) }
+        await connection.close()
+        let risk = await safety.finish()
+        contents.withLock { $0.status.atRisk = risk }
+    }
+}

@@ -1,0 +1,71 @@
+internal import WarrenAMQPClient
+internal import WarrenManagementModel
+
+/// Measures the queues at a move's target.
+struct QueueMeter: Sendable {
+    /// How long management may take to list the number of messages that AMQP reports.
+    private static let statisticsPatience: Duration = .seconds(60)
+    /// The same for a queue that keeps changing, where the two numbers may never agree. RabbitMQ is up to 10 s behind.
+    private static let changingPatience: Duration = .seconds(10)
+    private static let interval: Duration = .milliseconds(500)
+
+    /// A channel of its own: the broker closes it if a queue cannot be asked.
+    let channel: ClientChannel
+    let endpoint: any Inspecting
+
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the length cannot be known, as of another connection's exclusive
+    ///   queue.
+    func measure(_ request: TargetRoom.Request) async throws(EndpointError) -> TargetRoom.Length {
+        let (id, start) = (request.queue.id, ContinuousClock.now)
+        // Only management counts unacknowledged and delayed messages. Those of a quorum queue are one interval behind.
+        if request.wantsTotal, request.queue.type == "quorum" {
+            let broker = try await endpoint.capabilities()
+            if broker.product == .rabbitMQ { try await sleep(broker.statisticsInterval + Self.interval) }
+        }
+        var counts: Set<Int> = []
+        while true {
+            var length = try await count(id.name)
+            if request.wantsTotal {
+                length.total = try await endpoint.listedQueue(id, withStatistics: false).messages.map {
+                    max($0, length.ready)
+                }
+            }
+            let (waited, counted) = (ContinuousClock.now - start, length.total ?? length.ready)
+            if length.total != nil || !request.wantsTotal {
+                guard request.wantsBytes, counted > 0 else { return length }
+                // Only the statistics have the bytes. They are current if the number of messages beside them is.
+                let listed = try await endpoint.listedQueue(id, withStatistics: true)
+                let (bytes, messages) =
+                    request.wantsTotal
+                    ? (listed.messageBytes, listed.messages) : (listed.messageBytesReady, listed.messagesReady)
+                counts.insert(counted)
+                let mustEstimate = waited > (counts.count > 1 ? Self.changingPatience : Self.statisticsPatience)
+                if let bytes, bytes >= 0, let messages, messages > 0, messages == counted || mustEstimate {
+                    length.bytes = Int(min(Double(bytes) * max(1, Double(counted) / Double(messages)), 0x1p62))
+                    return length
+                }
+            }
+            if waited > Self.statisticsPatience { throw unknown(id.name, "the broker does not report it") }
+            try await sleep(Self.interval)
+        }
+    }
+
+    /// The ready messages of a queue now.
+    func count(_ queue: String) async throws(EndpointError) -> TargetRoom.Length {
+        if let problem = queue.amqpProblem { throw unknown(queue, problem) }
+        do throws(ClientError) {
+            let (ready, consumers) = try await channel.count(queue)
+            return TargetRoom.Length(ready: ready, hasConsumers: consumers > 0)
+        } catch {
+            throw unknown(queue, "\(error)")
+        }
+    }
+
+    private func sleep(_ time: Duration) async throws(EndpointError) {
+        do { try await Task.sleep(for: time) } catch { throw .cancelled }
+    }
+
+    private func unknown(_ queue: String, _ reason: String) -> EndpointError {
+        .notBegun("the move", reason: "\(queue) has a limit, and its length is not known: \(reason)")
+    }
+}

@@ -1,0 +1,24 @@
+internal import Foundation
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+internal import WarrenMessagesModel
+
+extension ReadMessage {
+    /// Copies a delivery. Properties that cannot be read are replaced by a header that says so.
+    init(_ message: ClientMessage, keptBytes: Int = .max) {
+        self.init(addressOf: message)
+        (body, header) = (Array(message.body.prefix(keptBytes)), Array(message.header))
+        do throws(WireError) {
+            let decoded = try ContentHeader(decoding: message.header)
+            (size, properties) = (Int(clamping: decoded.bodySize), decoded.properties)
+        } catch {
+            properties.headers = ["unreadable properties": .string("\(error)")]
+        }
+    }
+
+    /// Only the exchange and the routing key of a delivery.
+    init(addressOf message: ClientMessage) {
+        let (exchange, key) = message.published
+        self.init(exchange: exchange, key: key, body: [], receivedAt: Int(Date().timeIntervalSince1970 * 1_000))
+    }
+}

@@ -1,0 +1,187 @@
+internal import Foundation
+internal import Synchronization
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+internal import WarrenManagementModel
+internal import WarrenMessagesModel
+internal import WarrenTopology
+
+/// Saves the messages that the broker could drop because of a look or a move, and keeps those of them that are not known
+/// to have survived. If the user has declined a copy, it only counts them.
+final class SafetyCopy: Sendable {
+    private struct Entry {
+        /// The position of its line in the file.
+        let position: Int
+        /// What may drop it if it goes back to its queue, and if it goes to the target.
+        var whenReturned: [Hazard] = []
+        var whenAdded: [Hazard] = []
+        var hasLeft = false
+    }
+
+    private struct Contents {
+        /// By delivery tag.
+        var entries: [UInt64: Entry] = [:]
+        /// All deliveries up to this tag have left their queue.
+        var leftUpTo: UInt64 = 0
+        var hasUnwritten = false
+        /// The queues in which `whenAdded` applies.
+        var targets: Set<ExactName> = []
+        var report: ReturnReport?
+
+        func hasLeft(_ tag: UInt64) -> Bool { tag <= leftUpTo || entries[tag]?.hasLeft == true }
+
+        var returned: [Entry] { entries.filter { !hasLeft($0.key) && !$0.value.whenReturned.isEmpty }.map(\.value) }
+    }
+
+    /// How long a queue may take to count the messages that were put back, and consumers to empty the target.
+    private static let patience: Duration = .seconds(2)
+    private static let interval: Duration = .milliseconds(100)
+    /// With more target queues than this, Warren does not wait to see them emptied.
+    private static let maxWatchedTargets = 16
+
+    private let queue: QueueID
+    /// Nil if no copy is kept.
+    private let writer: BatchWriter?
+    private let began = ContinuousClock.now
+    private let contents = Mutex(Contents())
+
+    /// If the plan foresees a copy, its file is made at once, before any message is taken.
+    init(_ plan: MovePlan) throws(MessageFileError) {
+        let queue = plan.order.from
+        self.queue = queue
+        guard let directory = plan.order.safetyCopies else {
+            writer = nil
+            return
+        }
+        @Sendable func open() throws(MessageFileError) -> MessageFileWriter {
+            let suffix = String(UInt32.random(in: 0x1000...0xFFFF), radix: 16)
+            return try .creating("\(directory)/\(queue.fileName(at: Date()))-safety-\(suffix).jsonl")
+        }
+        writer = MoveNotice(plan).foreseesCopy ? BatchWriter(try open()) : BatchWriter(open: open)
+    }
+
+    /// Adds a delivery unless it has no hazards. It reaches the disk with the next ``flush(then:)``.
+    func add(
+        _ delivery: ClientChannel.Delivery, whenReturned: [Hazard] = [], whenAdded: [Hazard] = [],
+        to targets: [QueueBehaviour] = []
+    ) {
+        guard !whenReturned.isEmpty || !whenAdded.isEmpty else { return }
+        contents.withLock { contents in
+            if contents.entries[delivery.tag] == nil {
+                var saved = SavedMessage(delivery.message, from: queue)
+                saved.isSafetyCopy = true
+                writer?.add(saved)
+                contents.entries[delivery.tag] = Entry(position: contents.entries.count)
+                contents.hasUnwritten = true
+            }
+            if !whenReturned.isEmpty { contents.entries[delivery.tag]?.whenReturned = whenReturned }
+            guard !whenAdded.isEmpty else { return }
+            contents.entries[delivery.tag]?.whenAdded = whenAdded
+            contents.targets.formUnion(targets.map(\.queue.name.exact))
+        }
+    }
+
+    /// Whether a message may leave its queue only after ``flush(then:)``.
+    var guardsTarget: Bool { writer != nil && contents.withLock { !$0.targets.isEmpty } }
+
+    /// Calls `done` once all messages so far are on the disk, or with the reason why they are not.
+    func flush(then done: @escaping @Sendable (MessageFileError?) -> Void) { writer?.flush(then: done) }
+
+    /// Writes the new messages in the background.
+    func flushIfNeeded(onFailure: @escaping @Sendable (MessageFileError) -> Void) {
+        guard contents.withLock({ exchange(&$0.hasUnwritten, with: false) }) else { return }
+        flush { $0.map(onFailure) }
+    }
+
+    /// A message was acknowledged in its queue; with `multiple`, so were all before it.
+    func markLeft(_ tag: UInt64, multiple: Bool) {
+        contents.withLock { if multiple { $0.leftUpTo = tag } else { $0.entries[tag]?.hasLeft = true } }
+    }
+
+    /// Puts the unacknowledged deliveries of a channel back once their copy is on the disk, and watches whether the queue
+    /// keeps them. Returns when the queue has handled that.
+    func giveBack(_ count: Int, on channel: ClientChannel) async throws(ClientError) {
+        _ = await writer?.finish()
+        let hazards = Set(contents.withLock { $0.returned }.flatMap(\.whenReturned))
+        let before = hazards.isEmpty ? nil : try await channel.count(queue.name)
+        channel.onLoop { if $0.failure == nil { $0.giveBackAll() } }
+        var after = try await channel.count(queue.name)
+        guard let before else { return }
+        var report = ReturnReport(returned: count, readyBefore: before.ready, time: Int(Date().timeIntervalSince1970))
+        if !hazards.allSatisfy({ $0.isSurvived(after: report) }) {
+            // A quorum queue may answer before it has handled the return. The count must also last, or a publisher has
+            // made up for a dropped message.
+            let (deadline, restored) = (ContinuousClock.now + Self.patience, before.ready + count)
+            while !report.isCountRestored, .now < deadline {
+                let wasRestored = after.ready == restored
+                await Self.pause()
+                after = try await channel.count(queue.name)
+                report.isCountRestored = wasRestored && after.ready == restored
+            }
+        }
+        contents.withLock { $0.report = report }
+    }
+
+    /// Removes the messages that are known to have survived from the copy, and returns what is left. `meter` counts the
+    /// queues at the target.
+    func finish(meter: QueueMeter? = nil) async -> MessagesAtRisk? {
+        let consumedWithin = writer == nil ? nil : await waitForConsumers(meter)
+        let (returned, added) = contents.withLock { contents in
+            let returned = contents.returned.filter { entry in
+                contents.report.map { report in !entry.whenReturned.allSatisfy { $0.isSurvived(after: report) } }
+                    ?? true
+            }
+            let added = contents.entries.filter { tag, entry in
+                contents.hasLeft(tag)
+                    && entry.whenAdded.contains { consumedWithin.map($0.isSurvived(consumedWithin:)) != true }
+            }
+            // The user has declined a copy after the warning about the target, and nothing more is known than then.
+            return (returned.map(\.position), writer == nil ? [] : added.map(\.value.position))
+        }
+        var risk = MessagesAtRisk(count: returned.count + added.count, path: nil, wereReturned: !returned.isEmpty)
+        do throws(MessageFileError) {
+            if let file = try await writer?.finish()?.get() {
+                risk.path = file.path
+                try file.close(keeping: Set(returned + added))
+            }
+        } catch {
+            risk.problem = error.description
+        }
+        return risk.count == 0 && risk.problem == nil ? nil : risk
+    }
+
+    /// The time from the beginning until consumers had emptied every target queue; nil if they do not.
+    private func waitForConsumers(_ meter: QueueMeter?) async -> Duration? {
+        let (targets, deadline) = (contents.withLock { $0.targets }, ContinuousClock.now + Self.patience)
+        guard let meter, targets.count <= Self.maxWatchedTargets else { return nil }
+        for target in targets {
+            while true {
+                guard let length = try? await meter.count(target.wrappedValue), length.hasConsumers, .now < deadline
+                else { return nil }
+                if length.ready == 0 { break }
+                await Self.pause()
+            }
+        }
+        return .now - began
+    }
+
+    /// Waits even in a task that was cancelled: a move that is stopped still looks after its messages.
+    private static func pause() async { await Task { try? await Task.sleep(for: interval) }.value }
+}
+
+extension SavedMessage {
+    /// A delivery without the broker's counters, which would go on counting after a restore.
+    fileprivate init(_ message: ClientMessage, from queue: QueueID) {
+        var properties = WireWriter()
+        do throws(WireError) {
+            try ContentHeader.rewriteProperties(of: message.header, into: &properties, HeaderChange.forRepublishing)
+        } catch {
+            // The body is still worth keeping.
+            properties.reset()
+            BasicProperties().encode(into: &properties)
+        }
+        let (exchange, key) = message.published
+        self.init(
+            queue: queue, exchange: exchange, key: key, properties: Array(properties.bytes), body: Array(message.body))
+    }
+}

@@ -1,0 +1,130 @@
+internal import WarrenManagementModel
+internal import WarrenMessagesModel
+internal import WarrenTopology
+
+/// Counts the room in the limited queues at a move's target, without sockets or clocks.
+///
+/// A full queue drops its oldest message and still confirms the new one, so only counting tells when to stop. Other
+/// clients may fill the queue meanwhile. One measurement therefore allows only half of the room that it found.
+struct TargetRoom {
+    typealias Capacity = QueueBehaviour.Capacity
+
+    /// A measurement that is needed.
+    struct Request: Sendable {
+        let queue: QueueInfo
+        let capacity: Capacity
+        /// Whether to count the messages that are not ready too, which may take seconds.
+        let wantsTotal: Bool
+        /// Only the first measurement has the bytes. Later ones are derived from it.
+        let wantsBytes: Bool
+    }
+
+    /// A measurement of a queue.
+    struct Length: Hashable, Sendable {
+        var ready: Int
+        /// All of its messages, and the bytes of those that count; nil if they were not asked for.
+        var total: Int?
+        var bytes: Int?
+        var hasConsumers = false
+    }
+
+    /// Why a message cannot be published now.
+    struct Shortage: Sendable {
+        let request: Request
+        /// Why the queue has no room, although it was just measured; nil if it must be measured first.
+        var reason: String?
+        /// Whether the queue has consumers, which may make room.
+        var mayPass = false
+    }
+
+    private struct Gauge {
+        /// The messages and bytes that count: the last measurement, and what was published since.
+        var count = 0
+        var bytes = 0
+        /// Those of the messages that were not ready when all were last counted.
+        var notReady = 0
+        var hasConsumers = false
+        /// How many more messages may be published before the next measurement.
+        var credit = 0
+        /// Whether nothing was published since all that counts was measured.
+        var isFresh = false
+    }
+
+    /// The queue that the messages come from, if it is on this broker. The move's own consumer makes no room there.
+    private let source: String?
+    private var gauges: [ExactName: Gauge] = [:]
+
+    init(source: String?) { self.source = source }
+
+    /// The first measurement of a queue, or one that shows whether a queue that seems full is.
+    func fullMeasurement(of queue: QueueInfo, _ capacity: Capacity) -> Request {
+        Request(
+            queue: queue, capacity: capacity, wantsTotal: capacity.dropsHead,
+            wantsBytes: capacity.maxBytes != nil && gauges[queue.name.exact] == nil)
+    }
+
+    /// How many more messages a queue takes, as far as their number decides; nil if consumers may make room.
+    func spareLength(of queue: QueueInfo, _ capacity: Capacity) -> Int? {
+        if capacity.dropsAtOnce { return 0 }
+        guard let gauge = gauges[queue.name.exact], !gauge.hasConsumers else { return nil }
+        return capacity.maxLength.map { max(0, $0 - gauge.count) }
+    }
+
+    /// A queue was measured while no message was on its way to it.
+    mutating func record(_ length: Length, for request: Request) {
+        var gauge = gauges[request.queue.name.exact] ?? Gauge()
+        gauge.notReady = length.total.map { $0 - length.ready } ?? gauge.notReady
+        gauge.isFresh = length.total != nil || !request.capacity.dropsHead
+        // Fewer ready messages prove nothing of a queue in which unacknowledged ones count.
+        let count = max(length.ready + gauge.notReady, gauge.isFresh ? 0 : gauge.count)
+        // The messages of other publishers count with the average size.
+        let grown = Double(gauge.bytes) * Double(count) / Double(max(1, gauge.count))
+        gauge.bytes = length.bytes ?? (count == 0 ? 0 : max(gauge.bytes, Int(min(grown, 0x1p62))))
+        gauge.count = count
+        gauge.hasConsumers = length.hasConsumers && request.queue.name !== source
+        gauge.credit = min(MoveOrder.window, max(1, ((request.capacity.maxLength ?? .max) - count) / 2))
+        gauges[request.queue.name.exact] = gauge
+    }
+
+    /// Takes room for a message in every limited queue that it may reach. If one queue has none, nothing is taken.
+    mutating func reserve(
+        in limits: [(queue: QueueInfo, capacity: Capacity)], propertyBytes: Int, bodyBytes: Int
+    ) -> Shortage? {
+        var taken: [(queue: ExactName, gauge: Gauge)] = []
+        for (queue, capacity) in limits {
+            var shortage: Shortage { Shortage(request: fullMeasurement(of: queue, capacity)) }
+            if capacity.dropsAtOnce {
+                return Shortage(request: shortage.request, reason: reasonToStop(at: queue, capacity))
+            }
+            guard var gauge = gauges[queue.name.exact] else { return shortage }
+            let size = capacity.size(body: bodyBytes, properties: propertyBytes)
+            let fitsLength = gauge.count < capacity.maxLength ?? .max
+            guard fitsLength, size <= (capacity.maxBytes ?? .max) - gauge.bytes else {
+                let reason = reasonToStop(at: queue, capacity, isBytes: fitsLength)
+                return Shortage(
+                    request: shortage.request, reason: gauge.isFresh ? reason : nil, mayPass: gauge.hasConsumers)
+            }
+            guard gauge.credit > 0 else {
+                return Shortage(
+                    request: Request(queue: queue, capacity: capacity, wantsTotal: false, wantsBytes: false))
+            }
+            gauge.count += 1
+            gauge.bytes += size
+            gauge.credit -= 1
+            gauge.isFresh = false
+            taken.append((queue.name.exact, gauge))
+        }
+        for (queue, gauge) in taken { gauges[queue] = gauge }
+        return nil
+    }
+
+    /// Why a move stops at a queue without room.
+    func reasonToStop(at queue: QueueInfo, _ capacity: Capacity, isBytes: Bool = false) -> String {
+        if capacity.dropsAtOnce { return "\(queue.name) would drop them: its message TTL is 0" }
+        let limit = isBytes ? (capacity.maxBytes ?? 0).counting("byte") : (capacity.maxLength ?? 0).counting("message")
+        let notReady = gauges[queue.name.exact]?.notReady ?? 0
+        let others =
+            notReady > 0 ? ", and it has \(notReady.grouped) unacknowledged, delayed or waiting as dead letters" : ""
+        return "\(queue.name) is full: its limit is \(limit)\(others)"
+    }
+}

@@ -1,0 +1,50 @@
+import Foundation
+
+/// Decides which proxy a connection to a broker takes, for HTTP and for AMQP.
+package enum ProxyRules: Hashable, Sendable {
+    /// No connection takes a proxy.
+    case direct
+    /// Every connection takes this proxy, also one to `localhost`: that is then the proxy's far end, as with `ssh -D`.
+    case always(ProxyServer)
+    /// The environment decides as for curl (https://curl.se/docs/manpage.html#ENVIRONMENT). Loopback takes no proxy.
+    case environment
+
+    /// The proxy for a host; nil for a direct connection. `isEncrypted` chooses between `https_proxy` and `http_proxy`.
+    ///
+    /// - Throws: If the variable that applies names no usable proxy, or if a proxy cannot be asked for this host.
+    package func proxy(for host: HostName, isEncrypted: Bool) throws(ProxyError) -> ProxyServer? {
+        let proxy: ProxyServer? =
+            switch self {
+            case .direct: nil
+            case .always(let proxy): proxy
+            case .environment:
+                try Self.proxy(in: ProcessInfo.processInfo.environment, for: host, isEncrypted: isEncrypted)
+            }
+        guard let proxy, !host.isPlain else { return proxy }
+        throw ProxyError(nil, "the proxy \(proxy) needs a host name of at most 255 ASCII letters, digits and dots")
+    }
+
+    /// Whether the host is this machine. Behind a proxy, `localhost` may be any machine.
+    package func isThisMachine(_ host: HostName) -> Bool {
+        if case .always = self { false } else { host.isLoopback }
+    }
+
+    /// Whether a password may go to the host without TLS. A proxy on loopback counts as an encrypted tunnel.
+    package func isPrivate(_ host: HostName) -> Bool {
+        if case .always(let proxy) = self { host.isLoopback && proxy.host.isLoopback } else { host.isLoopback }
+    }
+
+    static func proxy(
+        in variables: [String: String], for host: HostName, isEncrypted: Bool
+    ) throws(ProxyError) -> ProxyServer? {
+        func first(of names: [String]) -> (name: String, value: String)? {
+            names.map { (name: $0, value: variables[$0] ?? "") }.first { !$0.value.isEmpty }
+        }
+        let exceptions = first(of: ["no_proxy", "NO_PROXY"])?.value.split { $0 == "," || $0.isWhitespace } ?? []
+        guard !host.isLoopback, !exceptions.contains(where: { $0 == "*" || host.isCovered(by: $0) }) else { return nil }
+        // HTTP_PROXY is left out: under CGI, the client of a web server can set that variable.
+        let names = (isEncrypted ? ["https_proxy", "HTTPS_PROXY"] : ["http_proxy"]) + ["all_proxy", "ALL_PROXY"]
+        guard let setting = first(of: names) else { return nil }
+        return try ProxyServer(setting.value, variable: setting.name)
+    }
+}

@@ -1,0 +1,106 @@
+import Foundation
+
+/// A proxy that opens tunnels to brokers. Printing or dumping a proxy does not show its login.
+package struct ProxyServer: Hashable, Sendable {
+    /// How the proxy is asked for a tunnel. Both kinds of proxy resolve the broker's name themselves.
+    package enum Kind: String, Sendable {
+        /// With the method CONNECT (RFC 9110 §9.3.6).
+        case http
+        /// With SOCKS version 5, without a login (RFC 1928).
+        case socks5
+    }
+
+    /// From the scheme of the URL.
+    package let kind: Kind
+    /// Where the proxy listens.
+    package let host: HostName
+    /// 1080 unless the URL names a port, as in curl.
+    package let port: Int
+    /// User and password, encoded for basic authentication (RFC 7617).
+    package let login: String?
+    /// The environment variable that names the proxy; nil for the proxy of a context.
+    let variable: String?
+
+    /// Reads `http://[user:password@]host:port`, `socks5://host:port` or `socks5h://host:port`. The default scheme is
+    /// http.
+    ///
+    /// - Throws: If the text is no such URL.
+    package init(_ text: String, variable: String? = nil) throws(ProxyError) {
+        guard let url = URLComponents(string: text.contains("://") ? text : "http://" + text),
+            let host = url.encodedHost.map({ HostName($0) }), host.isPlain, (1...65535).contains(url.port ?? 1080),
+            // An unencoded "/", "?" or "#" in a password would turn the user into the host, which errors show.
+            url.path.count <= 1, url.query == nil, url.fragment == nil
+        else { throw ProxyError(variable, "this is not a proxy's address, such as http://proxy.example:3128") }
+        switch url.scheme?.lowercased() {
+        case "http": kind = .http
+        case "socks5", "socks5h": kind = .socks5
+        default: throw ProxyError(variable, "this kind of proxy is not supported; use http://, socks5:// or socks5h://")
+        }
+        login = url.user.map { Data("\($0):\(url.password ?? "")".utf8).base64EncodedString() }
+        guard kind == .http || login == nil else {
+            throw ProxyError(variable, "a login at a SOCKS proxy is not supported; use an http:// proxy, or ssh -D")
+        }
+        self.host = host
+        self.port = url.port ?? 1080
+        self.variable = variable
+    }
+}
+
+extension ProxyServer {
+    /// Why a proxy has opened no tunnel.
+    package enum Failure: Sendable {
+        /// There is no connection to the proxy, for this reason.
+        case unreachable(String)
+        /// The proxy has not answered in time.
+        case silent
+        /// The proxy has answered CONNECT with this status; nil if the status is not known.
+        case status(Int?)
+        /// The proxy has answered with this SOCKS reply (RFC 1928 §6).
+        case socksReply(UInt8)
+        /// The proxy accepts no SOCKS client without a login.
+        case socksLogin
+        /// The proxy has closed the connection without an answer.
+        case closed
+        /// The proxy speaks another protocol.
+        case notUnderstood
+    }
+
+    /// The failure of a tunnel to this port of a broker, with what to do. The words are the same for HTTP and AMQP.
+    package func explain(_ failure: Failure, port: Int) -> String {
+        let finding =
+            switch failure {
+            case .unreachable(let reason): "does not answer: \(reason)"
+            case .silent: "gave no connection to the broker in time"
+            case .status(401), .status(407): "wants a login; put the right user and password in its URL"
+            case .status(403), .socksReply(2): "forbids a tunnel to port \(port); allow that port in the proxy"
+            case .status(let status?): "answers with status \(status); check that the proxy can reach the broker"
+            case .status(nil):
+                "opens no tunnel to port \(port); check that the proxy allows CONNECT to that port, "
+                    + (login == nil ? "" : "accepts the login, ") + "and can reach the broker"
+            case .socksReply(5): "finds port \(port) closed; check that the broker runs"
+            case .socksReply(let code): "answers with SOCKS error \(code); check that the proxy can reach the broker"
+            case .socksLogin: "wants a login, which is not supported with SOCKS"
+            case .closed: "closed the connection; check that the proxy can reach the broker"
+            case .notUnderstood: "gave no valid answer; check its scheme and port"
+            }
+        return "the proxy \(self) \(finding)"
+    }
+}
+
+extension ProxyServer: CustomStringConvertible, CustomReflectable {
+    /// The address without the login, and the variable that names the proxy.
+    package var description: String {
+        "\(kind.rawValue)://\(host.authority(port: port))" + (variable.map { " of \($0)" } ?? "")
+    }
+
+    /// The description alone, so that `dump` shows no login.
+    package var customMirror: Mirror { Mirror(self, children: ["address": description]) }
+}
+
+/// Why a proxy setting cannot be used. The setting may hold a password, so the error does not repeat it.
+package struct ProxyError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// What is wrong and what to do, after the name of the variable.
+    package let description: String
+
+    init(_ variable: String?, _ reason: String) { description = variable.map { "\($0): \(reason)" } ?? reason }
+}

@@ -1,0 +1,39 @@
+import WarrenTerminal
+
+typealias Action = ActionOf<ConsoleState, Effect>
+
+extension Action {
+    /// Every action, once.
+    static let all: [Action] = {
+        var seen: Set<Action> = []
+        return KeyScope.all.flatMap(\.actions).filter { seen.insert($0).inserted }
+    }()
+
+    /// The action with a name.
+    static func named(_ name: String) -> Action? { all.first { $0.name == name } }
+
+    /// The action that opens a panel.
+    static func show(_ panel: PanelID) -> Action {
+        Action(
+            name: panel.name, defaultKeys: panel.key.map { [$0] } ?? [], label: panel.name,
+            description: panel.type.title.summary,
+            scope: .everywhere, group: .view, needs: panel.needs, footerRank: 9,
+            naming: panel.listing == nil ? .none : .object,
+            run: { state in
+                state[panel].opened = nil
+                return state.show(panel)
+            })
+    }
+
+    /// Where it applies.
+    var places: [KeyScope] { KeyScope.all.filter { $0.offers(self) } }
+
+    /// The panels whose objects its command takes by name.
+    var namedIn: [PanelID] {
+        switch naming {
+        case .none: []
+        case .target: PanelID.all.filter { $0 != .diagnosis && KeyScope.detail($0).offers(self) }
+        case .object: PanelID.all.filter { $0.name == name }
+        }
+    }
+}

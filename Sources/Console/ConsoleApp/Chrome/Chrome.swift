@@ -1,0 +1,54 @@
+import WarrenTerminal
+
+/// Draws the parts around every panel: header, tabs, status message, footer.
+enum Chrome {
+    static func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
+        let layout = ChromeLayout(canvas.size)
+        Header(state).draw(row: layout.header, &canvas)
+        drawTabs(state, row: layout.tabs, &canvas)
+        var top = layout.footer
+        for note in state.footnotes(on: canvas.size) { top = note.draw(row: top - 1, &canvas) }
+        if let row = layout.activity { drawActivity(state, row: min(row, top - 1), &canvas) }
+        if !state.isSnapshot { Footer(state, width: canvas.size.columns).draw(row: layout.footer, &canvas) }
+    }
+
+    /// Shows the progress of a move, or else a running drill or tail, on the line above the status message, in every
+    /// panel.
+    private static func drawActivity(_ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
+        guard let move = state.activityLine else { return }
+        let words = TextWidth.cutEnd(move, canvas.size.columns - 6)
+        canvas.put(" \(words) ", .title, column: 2, row: row)
+    }
+
+    private static func drawTabs(_ state: ConsoleState, row: Int, _ canvas: inout Canvas) {
+        let tabs = Tab.all(state, width: canvas.size.columns)
+        for tab in tabs {
+            let key = canvas.put(tab.key, tab.isOpen ? .focus : .key, column: tab.column, row: row)
+            canvas.put(tab.title, tab.isOpen ? .focus : .dim, column: tab.column + key, row: row)
+        }
+        let (start, hint) = (tabs.last?.columns.upperBound ?? 0, " \(state.keyName(of: .help)) help")
+        // The colour of a context runs through the rest of the row.
+        if let role = state.settings.context?.color?.role {
+            canvas.put(
+                String(repeating: "━", count: max(0, canvas.size.columns - start)), role, column: start, row: row)
+        }
+        if !state.isSnapshot, start + TextWidth.of(hint) < canvas.size.columns {
+            canvas.put(hint + " ", .dim, endingAt: canvas.size.columns, row: row)
+        }
+    }
+}
+
+extension ConsoleState {
+    /// The texts above the footer, the lowest first: the tour, the status message, and changes without an answer.
+    func footnotes(on size: Size) -> [Footnote] {
+        let unknown = unknownResultLine.map { Footnote($0, .warning, sign: ("?", .warning), hint: unknownResultHint) }
+        // On the lowest screens a move has no line of its own, so it takes the status message's.
+        if ChromeLayout(size).activity == nil, !isSnapshot,
+            let words = activities.first(where: { $0.lineElsewhere != nil })?.line
+        {
+            return [Footnote(TextWidth.cutEnd(words, size.columns - 2), .title), unknown].compactMap { $0 }
+        }
+        let step = isSnapshot ? nil : tour.map { Footnote($0.line(self), .title, hint: ":tour off") }
+        return [step, shownStatus?.footnote, unknown].compactMap { $0 }
+    }
+}

@@ -1,0 +1,212 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
+
+extension Header {
+    /// What a narrow screen leaves out or shortens.
+    private struct Brevity: OptionSet {
+        let rawValue: Int
+
+        static let addresses = Brevity(rawValue: 1)
+        /// The scheme of the address, and the interval.
+        static let details = Brevity(rawValue: 2)
+        /// The words after the counts of problems.
+        static let words = Brevity(rawValue: 4)
+        static let product = Brevity(rawValue: 8)
+        static let user = Brevity(rawValue: 16)
+
+        /// The forms of the header, the longest first. The overview has product and user in the box of nodes too.
+        static let steps: [Brevity] = [
+            [], .addresses, [.addresses, .details], [.addresses, .details, .words], [.addresses, .details, .product],
+            [.addresses, .details, .words, .product], shortest,
+        ]
+        static let shortest: Brevity = [.addresses, .details, .words, .product, .user]
+    }
+
+    /// From this age on, even live data is shown with its age.
+    static let oldAge: Duration = .seconds(10)
+
+    /// The broker at the left; its problems and the state of the data at the right. The longest form that fits.
+    init(_ state: ConsoleState) {
+        let forms = Brevity.steps.lazy.map { Header(state, $0) }
+        self = forms.first { $0.width <= state.size.columns } ?? Header(state, .shortest)
+    }
+
+    private init(_ state: ConsoleState, _ brevity: Brevity) {
+        let status = Self.status(state, brevity)
+        var problems = Self.problems(state, brevity)
+        // The status is never cut: if there is too little room, the first problem is.
+        let excess = Header(left: [], right: problems + [status]).width - state.size.columns
+        if excess > 0, let first = problems.first?.text {
+            problems[0].text = TextWidth.cutEnd(first, max(1, TextWidth.of(first) - excess))
+        }
+        self.init(left: Self.left(state, brevity), right: problems + [status])
+    }
+
+    private static func left(_ state: ConsoleState, _ brevity: Brevity) -> [Piece] {
+        let (monitor, broker) = (state.monitor, state.monitor.capabilities)
+        let context = state.settings.context.flatMap { $0.isConfigured ? $0 : nil }
+        let address =
+            brevity.contains(.details) ? String(monitor.endpoint.split(separator: "://").last ?? "") : monitor.endpoint
+        // The broker in this process has no address worth the room, so the product is its name.
+        let ownName = state.isEmbedded && context == nil && brevity.contains(.details) ? broker?.title : nil
+        var pieces = [Piece(text: context?.name ?? ownName ?? address, role: .title)]
+        if let context, let color = context.color {
+            pieces = [Piece(text: " \(context.name) ", role: color.role, isBadge: true)]
+        }
+        if let label = state.settings.label { pieces.append(Piece(text: label, role: .badge)) }
+        if state.settings.isReadOnly {
+            pieces.append(Piece(text: "read-only", role: .badge))
+        } else if state.gate.lock.isClosed(at: state.now) {
+            pieces.append(Piece(text: "locked", role: .badge))
+        } else if let rest = state.gate.lock.openFor(at: state.now) {
+            pieces.append(Piece(text: "unlocked \(Figures.age(rest))", role: .warning))
+        }
+        if monitor.releases.count > 1 {
+            let text =
+                brevity.contains(.product) ? "mixed releases" : "RabbitMQ " + monitor.releases.joined(separator: " + ")
+            pieces.append(Piece(text: text, role: .warning))
+        } else if let broker, ownName == nil, !brevity.contains(.product) {
+            pieces.append(Piece(text: broker.title, role: .dim))
+        }
+        if let user = broker?.user, !brevity.contains(.user) { pieces.append(Piece(text: user.name, role: .dim)) }
+        pieces.append(Piece(text: "vhost:\(state.pageRequest.vhost ?? "all")", role: .text))
+        let nodes = monitor.cluster.nodes
+        if !nodes.isEmpty, monitor.cluster.hasAllNodes {
+            let up = monitor.cluster.servingCount
+            let role: ThemeRole =
+                nodes.contains(where: \.isAway) ? .critical : nodes.allSatisfy(\.isServing) ? .text : .warning
+            pieces.append(Piece(text: "nodes \(up)/\(nodes.count)", role: role))
+        }
+        if !brevity.contains(.addresses), let more = context == nil ? state.ownAMQPAddress : monitor.endpoint {
+            pieces.append(Piece(text: more, role: .dim))
+        }
+        return pieces
+    }
+
+    /// The nodes in trouble, and the other problems as counts. Green only if everything was checked, and lately.
+    private static func problems(_ state: ConsoleState, _ brevity: Brevity) -> [Piece] {
+        let (monitor, verdict, isShort) = (state.monitor, state.verdict, brevity.contains(.words))
+        let ofNodes = verdict.alarms.flatMap(\.problems).filter { $0.subject.type == .node }
+        guard monitor.status == .live || monitor.status == .stale || monitor.cluster.isAsked && !ofNodes.isEmpty else {
+            return []
+        }
+        var pieces: [Piece] = []
+        if let first = ofNodes.first, let severity = ofNodes.map(\.severity).max() {
+            let name = TextWidth.cutMiddle(state.nodeNames.fit(state.brief(first), 26), 26)
+            let summary =
+                monitor.cluster.lacksMajority ? "no majority" : "\(ofNodes.count) alarms"
+            pieces.append(Piece(text: "\(severity.sign) " + (ofNodes.count == 1 ? name : summary), role: severity.role))
+        }
+        pieces += verdict.counts { !$0.problem.kind.isOfCluster }.map {
+            Piece(text: "\($0.severity.sign) \(isShort ? $0.count.grouped : $0.text)", role: $0.severity.role)
+        }
+        let muted = verdict.muted.isEmpty ? [] : [Piece(text: "\(verdict.muted.count.grouped) muted", role: .dim)]
+        if verdict.notChecked.contains(where: { $0.isEssential && !$0.isInProgress }) {
+            let hasNodes = !monitor.nodes.isStale && monitor.nodes.value?.allSatisfy(\.hasFigures) == true
+            return pieces + [Piece(text: hasNodes ? "queues –" : "alarms –", role: .dim)]
+        }
+        guard pieces.isEmpty else { return pieces + (isShort ? [] : muted) }
+        guard muted.isEmpty else { return muted }
+        if verdict.notChecked.isEmpty, monitor.status == .live {
+            return [Piece(text: isShort ? "✓ ok" : "✓ no problems", role: .good)]
+        }
+        let text =
+            verdict.notChecked.contains(.notRead)
+            ? monitor.isRecorded ? "not checked" : "checking …" : "no problem seen"
+        return isShort ? [] : [Piece(text: text, role: .dim)]
+    }
+
+    /// Whether the data is live, and its age if it is not.
+    private static func status(_ state: ConsoleState, _ brevity: Brevity) -> Piece {
+        let (age, isStale) = state.dataAge
+        let old = age.map { " " + Figures.age($0) } ?? ""
+        if let playback = state.playback {
+            let time = state.clock(state.monitor.wallClock + playback.position / .seconds(1))
+            return Piece(
+                text: time + (playback.isPlaying ? " ×\(playback.speed)" : " paused"), role: .badge, isBadge: true)
+        }
+        switch state.monitor.status {
+        case .unreachable: return Piece(text: "✖ unreachable" + old, role: .critical)
+        case .refused: return Piece(text: "✖ refused", role: .critical)
+        case .connecting: return Piece(text: "○ connecting" + old, role: .dim)
+        case .live, .stale:
+            if let time = state.past.shownTime {
+                return Piece(text: "paused -\(Figures.age(max(.zero, state.now - time)))", role: .badge, isBadge: true)
+            }
+            if state.monitor.isPaused || state.freshness.isFrozen {
+                return Piece(text: "paused" + (state.monitor.isPaused ? old : ""), role: .badge, isBadge: true)
+            }
+            // The answers of single nodes stay live while the lists hang.
+            let isLive =
+                state.monitor.cluster.hasHangingLists ? state.panel == .failover : state.monitor.status == .live
+            guard isLive, !isStale else { return Piece(text: "▲ stale" + old, role: .warning) }
+            // Data that is seldom refreshed is old before it is stale.
+            if let age, age >= oldAge { return Piece(text: "● live,\(old) old", role: .text) }
+            let interval = brevity.contains(.details) ? "" : " " + Figures.interval(state.freshness.interval)
+            return Piece(text: "● live" + interval, role: .good)
+        }
+    }
+}
+
+extension EndpointCapabilities {
+    /// The product and its version: "RabbitMQ 4.3.6".
+    var title: String { version.isEmpty ? product.name : "\(product.name) \(version)" }
+}
+
+extension ConsoleState {
+    /// The address at which clients reach the broker in this process; nil for a remote broker.
+    var ownAMQPAddress: String? {
+        guard isEmbedded, let address = settings.amqpAddress(monitor.endpoint, monitor.overview.value) else {
+            return nil
+        }
+        return address.contains("://") ? address : "amqp://" + address
+    }
+
+    /// The problem of a node in few words: "memory rabbit@mq-1".
+    fileprivate func brief(_ problem: Problem) -> String {
+        let name = problem.subject.name
+        if problem.kind == .nodeDown, let node = monitor.cluster.nodes.first(where: { $0.name == name }) {
+            return brief(node)
+        }
+        let alarms = monitor.nodes.value?.first { $0.name == name }.map(NodeRows.alarms) ?? []
+        return "\(problem.kind == .alarm ? alarms.first ?? "alarm" : "partition") \(name)"
+    }
+
+    /// When the panel's data arrived, whether they are old, and the last error.
+    var freshness: Freshness { panel.type.freshness(self) }
+
+    /// The age of the panel's data, and whether it is stale.
+    var dataAge: (age: Duration?, isStale: Bool) {
+        let freshness = freshness
+        return (freshness.sampledAt.map { max(.zero, viewedAt - $0) }, freshness.isStale)
+    }
+
+    /// The problem of the endpoint or of the panel's data, as text; `nil` if there is none.
+    var problem: String? {
+        // Each line of the list of contexts has its own problem and age.
+        if panel == .contexts { return nil }
+        if let note = heldListsNote { return panel == .events ? nil : note }
+        let age = dataAge.age.map { " The data is \(Figures.age($0)) old." } ?? ""
+        switch monitor.status {
+        case .unreachable(let error): return error.message + ". Trying again." + age
+        case .refused(let error): return error.message + "."
+        case .connecting: return dataAge.age == nil ? nil : "Connecting." + age
+        case .live, .stale:
+            guard let error = freshness.error else {
+                return dataAge.isStale ? "The broker has stopped answering." + age : nil
+            }
+            return error.message + "." + age
+        }
+    }
+
+    /// Whether numbers are dimmed, because they are old or no endpoint answers.
+    var showsOldFigures: Bool {
+        if panel == .contexts { return false }
+        return switch monitor.status {
+        case .live, .stale: dataAge.isStale
+        case .connecting, .unreachable, .refused: true
+        }
+    }
+}

@@ -1,0 +1,39 @@
+import WarrenTerminal
+
+/// A tab in the second line: a key and a title.
+struct Tab {
+    /// What a click on it does.
+    let action: Action
+    let key: String
+    /// The title: between brackets if the tab is open, otherwise between blanks.
+    let title: String
+    let isOpen: Bool
+    private(set) var column = 0
+
+    var columns: Range<Int> { column..<column + TextWidth.of(key) + TextWidth.of(title) }
+
+    private init(_ action: Action, _ title: String, isOpen: Bool, _ state: ConsoleState) {
+        self.action = action
+        key = state.settings.keys.keys(of: action).first?.shortName ?? ""
+        self.title = isOpen ? "[\(title)]" : " \(title) "
+        self.isOpen = isOpen
+    }
+
+    /// The tabs that fit. The last one opens the menu of panels, and stands for an open panel that has no key.
+    ///
+    /// Titles are never shortened. The least needed tabs are left out, but never the open one or the last one.
+    static func all(_ state: ConsoleState, width: Int) -> [Tab] {
+        let (open, hidden) = (state.panel, state.hiddenPanels)
+        var tabs = PanelID.all.filter { $0.key != nil && !hidden.contains($0) }.map {
+            Tab(.show($0), $0.type.title.tab, isOpen: $0 == open, state)
+        }
+        tabs.append(Tab(.panels, open.key == nil ? open.type.title.tab : "More", isOpen: open.key == nil, state))
+        let leastNeeded: [PanelID] = [.consumers, .policies, .channels, .connections]
+        for panel in leastNeeded + PanelID.all.reversed()
+        where panel != open && tabs.reduce(0, { $0 + 1 + $1.columns.count }) > width {
+            tabs.removeAll { $0.action.name == panel.name }
+        }
+        for place in tabs.indices { tabs[place].column = (place == 0 ? 0 : tabs[place - 1].columns.upperBound) + 1 }
+        return tabs
+    }
+}

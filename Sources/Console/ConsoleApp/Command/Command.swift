@@ -1,0 +1,84 @@
+import WarrenManagementModel
+
+/// A command that was typed after `:`.
+enum Command: Hashable, Sendable {
+    /// An action, by its name.
+    case action(Action)
+    /// An action on a named object, from any place in the console.
+    case on(Action, name: String)
+    /// List only what is in a vhost.
+    case vhost(String)
+    /// Switch to the broker of a context.
+    case context(String)
+    /// Take this theme.
+    case theme(String)
+    /// Refresh this often.
+    case interval(Duration)
+    /// Open the endpoint's lock.
+    case unlock(String)
+    /// Show the guided tour, or hide it.
+    case tour(Bool)
+    /// Inject a fault into a node or a link, or repair it.
+    case fault(Fault)
+    /// Show the state at a time of day, in seconds since midnight.
+    case goto(Int)
+    /// Quit without a question.
+    case quitNow
+}
+
+/// Why a line is no valid command, and what would be valid: whole sentences for the user.
+struct CommandError: Error, Hashable, Sendable, CustomStringConvertible {
+    var description: String
+
+    init(_ description: String) { self.description = description }
+}
+
+extension Command {
+    /// The command in a line, with or without its colon; `nil` for an empty line. The beginning of a name is enough if
+    /// no other command begins with it. An argument goes to the end of the line, spaces included.
+    static func parse(_ line: String) throws(CommandError) -> Command? {
+        let start = line.drop { $0.isWhitespace || $0 == ":" }
+        let name = start.prefix { !$0.isWhitespace }
+        if name.isEmpty { return nil }
+        let rest = start.dropFirst(name.count).drop(while: \.isWhitespace)
+        let argument = String(rest.reversed().drop(while: \.isWhitespace).reversed())
+        if name == "q!", argument.isEmpty { return .quitNow }
+        let entry = try CommandTable.entry(named: String(name))
+        let action = Action.named(entry.name)
+        if argument.isEmpty {
+            if let action { return .action(action) }
+            if entry.argument == .context { return .action(.show(.contexts)) }
+            throw CommandError(":\(entry.name) needs \(entry.argument?.words ?? "more").")
+        }
+        guard let expected = entry.argument else { throw CommandError(":\(entry.name) takes no argument.") }
+        if case .object = expected, let action { return .on(action, name: argument) }
+        if let command = Command(entry.name, argument) { return command }
+        throw CommandError(":\(entry.name) takes \(expected.words), not \(argument).")
+    }
+
+    /// The command with a name and an argument; `nil` if the command does not take that argument.
+    private init?(_ name: String, _ argument: String) {
+        switch name {
+        case "vhost": self = .vhost(argument)
+        case "context": self = .context(argument)
+        case "theme": self = .theme(argument)
+        case "unlock": self = .unlock(argument)
+        case "fault":
+            guard let fault = Fault(words: argument) else { return nil }
+            self = .fault(fault)
+        case "goto":
+            let parts = argument.split(separator: ":", omittingEmptySubsequences: false).map { UInt8($0) ?? .max }
+            guard (2...3).contains(parts.count), parts[0] < 24, parts.allSatisfy({ $0 < 60 }) else { return nil }
+            self = .goto(zip(parts, [3_600, 60, 1]).reduce(0) { $0 + Int($1.0) * $1.1 })
+        case "tour":
+            guard ["on", "off"].contains(argument) else { return nil }
+            self = .tour(argument == "on")
+        case "refresh":
+            let digits = argument.hasSuffix("s") ? argument.dropLast() : argument[...]
+            let isPlain = digits.utf8.allSatisfy { (0x30...0x39).contains($0) || $0 == 0x2E }
+            guard isPlain, let seconds = Double(digits), (0.5...60).contains(seconds) else { return nil }
+            self = .interval(.milliseconds(Int((seconds * 1000).rounded())))
+        default: return nil
+        }
+    }
+}

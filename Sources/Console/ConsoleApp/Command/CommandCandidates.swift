@@ -1,0 +1,49 @@
+import WarrenManagementModel
+
+/// The names an argument can be completed from. Endpoints are not included: to unlock one, the user must type its name.
+struct CommandCandidates: CommandCompleting {
+    var vhosts: [String] = []
+    var contexts: [String] = []
+    var themes: [String] = []
+    var nodes: [String] = []
+    /// The names of the loaded objects of each panel.
+    var objects: [PanelID: [String]] = [:]
+    /// The commands that are not offered.
+    var hidden: [String] = []
+
+    func takesArgument(_ name: String) -> Bool { CommandTable.withArgument.contains { $0.name == name } }
+
+    func completions(of line: String) -> [String] {
+        let name = line.prefix { !$0.isWhitespace }
+        guard name.endIndex < line.endIndex else {
+            return CommandTable.entries.map(\.name).filter { $0.hasPrefix(line) && !hidden.contains($0) }
+        }
+        guard let entry = try? CommandTable.entry(named: String(name)) else { return [] }
+        let typed = line[name.endIndex...].drop(while: \.isWhitespace)
+        if entry.argument == .fault { return faults(typed).map { "\(name) \($0)" } }
+        return options(of: entry.argument).filter { $0.hasPrefix(typed) }.map { "\(name) \($0)" }
+    }
+
+    private func options(of argument: CommandTable.Argument?) -> [String] {
+        switch argument {
+        case .vhost: vhosts
+        case .context: contexts
+        case .theme: themes
+        case .seconds: ["1", "2", "5", "10", "30"]
+        case .onOff: ["off", "on"]
+        case .object(let panels): panels.flatMap { objects[$0] ?? [] }.distinctNames
+        case .endpoint, .fault, .time, nil: []
+        }
+    }
+
+    /// The completions of a fault: first the verb, then the node or nodes.
+    private func faults(_ typed: Substring) -> [String] {
+        let words = typed.split(separator: " ", omittingEmptySubsequences: false).map(String.init)
+        guard let verb = words.first, words.count > 1 else { return Fault.verbs.filter { $0.hasPrefix(typed) } }
+        let done = words.dropLast()
+        let takes = Fault.linkVerbs[verb] != nil ? 2 : 1
+        guard words.count - 1 <= takes else { return [] }
+        return nodes.filter { $0.hasPrefix(words[words.count - 1]) && !done.dropFirst().contains($0) }
+            .map { (done + [$0]).joined(separator: " ") }
+    }
+}

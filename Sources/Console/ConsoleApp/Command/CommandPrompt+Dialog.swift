@@ -1,0 +1,66 @@
+import WarrenTerminal
+
+/// The command line covers the footer, and its possible completions stand above it.
+extension CommandPrompt: Dialog {
+    var hints: [KeyHint] { [] }
+
+    func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
+        var next = self
+        switch next.press(key, candidates: state.commandCandidates) {
+        case .stays: state.dialog = next
+        case .cancelled: state.closeDialog()
+        case .run(let line): return state.closeDialog { $0.run(line: line) }
+        }
+        return []
+    }
+
+    func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
+        let layout = ChromeLayout(canvas.size)
+        canvas.putPrompt(":", field, row: layout.footer)
+        canvas.fill(Rect(column: 0, row: layout.status, columns: canvas.size.columns, rows: 1), .text)
+        let options = cycle?.options ?? state.commandCandidates.completions(of: field.text)
+        let current = cycle?.place
+        if cycle == nil, let reason = reason(against: field.text, state) {
+            canvas.put(TextWidth.cutEnd(reason, canvas.size.columns - 2), .dim, column: 1, row: layout.status)
+        } else if options.count > 1 || options.first.map({ $0 != field.text }) == true {
+            drawOptions(options, current: current, row: layout.status, &canvas)
+        } else if let meaning = meaning(of: field.text) {
+            Footnote(meaning, .dim).draw(row: layout.status, &canvas)
+        }
+    }
+
+    /// Why the typed command cannot be done here; `nil` if it can.
+    private func reason(against line: String, _ state: ConsoleState) -> String? {
+        guard let action = Action.named(line), state.keyScope.offers(action) else { return nil }
+        return state.refusal(of: action).map { "not now: \($0)" }
+    }
+
+    /// What the typed command does, and which argument it takes.
+    private func meaning(of line: String) -> String? {
+        let name = line.prefix { !$0.isWhitespace }
+        guard !name.isEmpty, let entry = try? CommandTable.entry(named: String(name)) else { return nil }
+        guard let argument = entry.argument else { return entry.meaning }
+        if case .object = argument { return "\(entry.meaning); takes \(argument.words)" }
+        return "\(entry.meaning): \(argument.words)"
+    }
+
+    /// Draws as many options as fit, so that the current one is visible.
+    private func drawOptions(_ options: [String], current: Int?, row: Int, _ canvas: inout Canvas) {
+        // The options without the command's name, which is the same in all of them.
+        let words = options.map { option in
+            let name = option.prefix { !$0.isWhitespace }
+            return TextWidth.cutMiddle(option.dropFirst(name.count < option.count ? name.count + 1 : 0), 24)
+        }
+        let room = canvas.size.columns - 2
+        var first = 0
+        func width(_ range: ClosedRange<Int>) -> Int { words[range].reduce(-2) { $0 + TextWidth.of($1) + 2 } }
+        if let current {
+            while first < current, width(first...current) > room { first += 1 }
+        }
+        var pen = 1
+        for (place, word) in words.enumerated().dropFirst(first) {
+            guard pen + TextWidth.of(word) <= canvas.size.columns - 1 else { break }
+            pen += canvas.put(word, place == current ? .key : .dim, column: pen, row: row) + 2
+        }
+    }
+}

@@ -1,0 +1,81 @@
+import WarrenManagementModel
+
+/// All commands: the actions by their names, and the commands that need an argument.
+enum CommandTable {
+    /// The argument of a command.
+    enum Argument: Hashable, Sendable {
+        case vhost, context, theme, seconds, endpoint, onOff, fault, time
+        /// The name of an object that is listed in one of these panels.
+        case object([PanelID])
+
+        /// A description of the expected argument.
+        var words: String {
+            switch self {
+            case .vhost: "the name of a vhost"
+            case .context: "the name of a context"
+            case .theme: "the name of a theme"
+            case .seconds: "seconds from 0.5 to 60"
+            case .endpoint: "the endpoint's name"
+            case .time: "a time of day, such as 14:02:10"
+            case .onOff: "on or off"
+            case .object(let panels):
+                "the name of "
+                    + panels.compactMap { $0.noun.map { "a\($0.hasPrefix("e") ? "n" : "") \($0)" } }
+                    .joined(separator: " or ")
+            case .fault:
+                "crash, power-loss, pause, resume, isolate, heal or restart and a node, or cut, slow or mend and two nodes"
+            }
+        }
+    }
+
+    /// One command.
+    struct Entry: Hashable, Sendable {
+        /// The name as it is typed.
+        var name: String
+        /// Its argument; `nil` for none. If an action has the same name, the argument can be left out.
+        var argument: Argument?
+        /// What it does.
+        var meaning: String
+    }
+
+    /// The commands that are no actions, or whose argument is not an object.
+    static let withArgument = [
+        Entry(name: "context", argument: .context, meaning: "switch to another broker of the configuration"),
+        Entry(name: "fault", argument: .fault, meaning: "inject a fault into a node or a link, or repair it"),
+        Entry(name: "goto", argument: .time, meaning: "show the state at a time of day"),
+        Entry(name: "refresh", argument: .seconds, meaning: "refresh now, or set the interval in seconds"),
+        Entry(name: "theme", argument: .theme, meaning: "the next theme, or the one named"),
+        Entry(name: "tour", argument: .onOff, meaning: "show or hide the guided tour"),
+        Entry(name: "unlock", argument: .endpoint, meaning: "allow changes on this endpoint for 15 minutes"),
+        Entry(name: "vhost", argument: .vhost, meaning: "show only this vhost"),
+    ]
+
+    /// Short names.
+    private static let aliases = ["q": "quit", "h": "help"]
+
+    /// All commands, sorted by name.
+    static let entries: [Entry] = {
+        let names = Set(withArgument.map(\.name))
+        let actions = Action.all.filter { !names.contains($0.name) }.map { action in
+            let panels = action.namedIn
+            return Entry(
+                name: action.name, argument: panels.isEmpty ? nil : .object(panels), meaning: action.description)
+        }
+        return (actions + withArgument).sorted { $0.name < $1.name }
+    }()
+
+    /// The command with a name, a short name, or a beginning that no other command has. If all other matches begin with
+    /// the shortest one, that one is meant: `:del` is `:delete`, not `:delete-exchange`.
+    static func entry(named typed: String) throws(CommandError) -> Entry {
+        let name = aliases[typed] ?? typed
+        let found = entries.filter { $0.name.hasPrefix(name) }
+        if let first = found.first, found.allSatisfy({ $0.name.hasPrefix(first.name) }) { return first }
+        guard !found.isEmpty else {
+            let hint = Spelling.didYouMean(typed, among: entries.map(\.name), prefix: ":") ?? "Tab lists all."
+            throw CommandError("Unknown command :\(typed). \(hint)")
+        }
+        let names = found.prefix(3).map { ":" + $0.name }.joined(separator: ", ")
+        let more = found.count > 3 ? " and \(found.count - 3) more" : ""
+        throw CommandError(":\(typed) may be \(names)\(more). Type more of it; Tab lists them.")
+    }
+}

@@ -1,0 +1,87 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
+
+extension ConsoleState {
+    /// The names from which commands can be completed.
+    var commandCandidates: CommandCandidates {
+        CommandCandidates(
+            vhosts: vhosts, contexts: settings.contexts.map(\.name),
+            themes: settings.themes.themes.map(\.name), nodes: monitor.cluster.nodes.map(\.name),
+            objects: Dictionary(uniqueKeysWithValues: PanelID.all.map { ($0, objects(in: $0).map(\.id.name)) }),
+            hidden: hiddenPanels.map(\.name))
+    }
+
+    /// Runs a line; an error in it is shown as the status message.
+    mutating func run(line: String) -> [Effect] {
+        do throws(CommandError) {
+            guard let command = try Command.parse(line) else { return [] }
+            commandHistory.add(line)
+            return run(command)
+        } catch {
+            commandHistory.add(line)
+            status = StatusMessage(outcome: .failed, text: "\(error)")
+            return []
+        }
+    }
+
+    private mutating func run(_ command: Command) -> [Effect] {
+        switch command {
+        case .quitNow: return [.quit]
+        case .action(let action): return run(action)
+        case .on(let action, let name): return run(action, on: name)
+        case .vhost(let name):
+            if let known = monitor.vhosts.value, !known.contains(where: { $0.name === name }) {
+                let hint =
+                    Spelling.didYouMean(name, among: known.map(\.name)) ?? "\(keyName(of: .pickVhost)) lists all."
+                status = StatusMessage(
+                    outcome: .failed, text: "Unknown vhost '\(name)', or hidden from this user. \(hint)")
+                // The vhost may be new: refresh, so that the next attempt finds it.
+                return [.monitor(.refresh)]
+            }
+            return (panel.type.vhostPanel.map { show($0) } ?? []) + pick(vhost: name)
+        case .context(let name): return switchContext(to: name)
+        case .theme(let name):
+            guard let found = settings.themes.themes.first(where: { $0.name == name }) else {
+                let names = settings.themes.themes.map(\.name)
+                let hint = Spelling.didYouMean(name, among: names) ?? "Choose from \(names.joined(separator: ", "))."
+                return refuse("Unknown theme \(name). \(hint)")
+            }
+            choose(found)
+        case .interval(let interval):
+            status = .note("refresh every \(Figures.age(interval)); remote lists at most every 5 s")
+            return [.monitor(.setInterval(interval))]
+        case .goto(let seconds): travel(toTimeOfDay: seconds)
+        case .unlock(let name): unlock(name)
+        case .fault(let fault):
+            guard let reason = refusal(ofAnyPlace: .faultMenu) else { return confirm(.inject(completed(fault))) }
+            status = .note("fault: \(reason)")
+        case .tour(let isShown):
+            if isShown, !settings.hasTour { status = .note("the tour is part of 'warren demo'") }
+            tour = isShown && settings.hasTour ? tour ?? Tour() : nil
+        }
+        return []
+    }
+
+    private mutating func run(_ action: Action) -> [Effect] {
+        if keyScope.offers(action) { return perform(action) }
+        // In another panel, ":delete" means the delete action of that panel, such as `delete-exchange`.
+        if let here = keyScope.actions.first(where: { $0.name.hasPrefix(action.name + "-") }) { return perform(here) }
+        let name = action.namedIn.isEmpty ? "" : ", or with a name after it"
+        return refuse(":\(action.name) works in \(action.places.map(\.title).joined(separator: ", "))\(name).")
+    }
+
+    private mutating func unlock(_ name: String) {
+        if gate.isReadOnly {
+            status = .note("a read-only console cannot be unlocked")
+        } else if !gate.lock.isClosed(at: now), gate.lock.openFor(at: now) == nil {
+            status = .note("this endpoint is not locked")
+        } else if gate.lock.unlock(name, at: now) {
+            status = .note("\(name) is unlocked for \(Figures.age(Lock.openTime))")
+        } else {
+            status = StatusMessage(
+                outcome: .failed, text: "Wrong name '\(name)'. This endpoint is '\(gate.lock.name)'.")
+        }
+    }
+}

@@ -1,0 +1,59 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+
+/// Objects as commands name them: `:purge orders.eu`.
+extension ConsoleState {
+    /// The loaded objects of a panel.
+    func objects(in panel: PanelID) -> [ObjectRef] { panel.listing?.objects(self) ?? [] }
+
+    /// Opens the object that a command names, and performs the action on it.
+    mutating func run(_ action: Action, on name: String) -> [Effect] {
+        let listed = action.namedIn.map { panel in
+            panel.listing?.arranger.objects(named: name, monitor) ?? objects(in: panel).filter { $0.id.name === name }
+        }
+        let found = listed.first { !$0.isEmpty } ?? action.namedIn.compactMap { unlisted(name, in: $0) }
+        guard let target = found.first else {
+            let nouns = action.namedIn.compactMap(\.noun).joined(separator: " or ")
+            let hint = Spelling.didYouMean(name, among: action.namedIn.flatMap(objects).map(\.id.name))
+            // The object may be new: refresh, so that the next attempt finds it.
+            return refuse("Unknown \(nouns) \(name). \(hint ?? "Tab lists all.")") + [.monitor(.refresh)]
+        }
+        // A policy and an operator policy may have the same identity. The policy comes first, and commands change it.
+        if listed.contains(found), found.contains(where: { $0.id != target.id }) {
+            let vhosts = found.filter { !$0.id.vhost.isEmpty }.map { ":vhost \($0.id.vhost)" }.joined(separator: ", ")
+            return refuse("\(found.count) vhosts have \(name). Choose one first: \(vhosts).")
+        }
+        let effects = open(target)
+        if case .object = action.naming { return effects }
+        return effects + perform(action)
+    }
+
+    /// An object that is not loaded but may exist; nil if the whole list is loaded. The action reads the object first.
+    private func unlisted(_ name: String, in panel: PanelID) -> ObjectRef? {
+        guard let listing = panel.listing else { return nil }
+        // The list of another panel may be old: it is not polled.
+        let isPolled = panel.resources.isSubset(of: self.panel.resources)
+        if isPolled, listing.scope(self)?.isWhole == true, !listing.arranger.isFiltered(monitor) { return nil }
+        return listing.unlisted(ObjectID(vhost: pageRequest.vhost ?? "/", name: name))
+    }
+
+    /// The fault with full node names: the user may type only the beginning of a name if no other node has it.
+    func completed(_ fault: Fault) -> Fault {
+        func whole(_ name: String) -> String {
+            let names = monitor.cluster.nodes.map(\.name)
+            let found = names.filter { $0.hasPrefix(name) }
+            return names.contains(name) || found.count != 1 ? name : found[0]
+        }
+        return switch fault {
+        case .node(let name, let fault): .node(whole(name), fault)
+        case .link(let one, let other, let fault): .link(whole(one), whole(other), fault)
+        }
+    }
+
+    /// Says why a command was not run.
+    mutating func refuse(_ text: String) -> [Effect] {
+        status = StatusMessage(outcome: .failed, text: text)
+        return []
+    }
+}

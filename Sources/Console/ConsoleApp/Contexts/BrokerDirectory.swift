@@ -1,0 +1,102 @@
+package import WarrenConfig
+package import WarrenManagementModel
+import WarrenMonitor
+
+/// The brokers that a console can switch to, by the names of their contexts. A broker is opened at its first use, which
+/// may run a password command, and is kept from then on.
+package actor BrokerDirectory {
+    /// Reads the password and the files of a context, and makes its endpoints. It must not use the terminal. The
+    /// description of an error is shown to the user. A login that the user has typed replaces that of the context.
+    package typealias Open = @Sendable (_ name: String, Login?) async throws -> ConsoleBroker
+
+    private let open: Open
+    /// The brokers that are open or being opened.
+    private var brokers: [String: Task<ConsoleBroker, any Error>] = [:]
+    /// The contexts that have accepted the user.
+    private var accepted: Set<String> = []
+
+    /// A directory that may have one open broker already: the one that the console starts on.
+    package init(first: ConsoleBroker? = nil, open: @escaping Open) {
+        self.open = open
+        guard let first, let name = first.settings.context?.name else { return }
+        brokers[name] = Task { first }
+        accepted = [name]
+    }
+
+    /// The broker of a context; nothing is sent to it yet. Throws ``EndpointError/notBegun(_:reason:)`` if it cannot be
+    /// opened; the next call tries again.
+    package func broker(named name: String) async throws(EndpointError) -> ConsoleBroker {
+        let opening = brokers[name] ?? Task { [open] in try await open(name, nil) }
+        brokers[name] = opening
+        do {
+            return try await opening.value
+        } catch {
+            if brokers[name] == opening { brokers[name] = nil }
+            if error is PasswordMissing { throw .passwordMissing }
+            throw .notBegun(error is Tunnel.Failure ? EndpointError.tunnel : "the login", reason: "\(error)")
+        }
+    }
+
+    /// The broker of a context, after it has answered.
+    func reach(_ name: String, login: Login?) async -> Result<ConsoleBroker, EndpointError> {
+        if let login { brokers[name] = Task { [open] in try await open(name, login) } }
+        var reader = BrokerSummaryReader()
+        return await glance(at: name, with: &reader).map(\.broker)
+    }
+
+    /// Takes glances at a context until the task is cancelled.
+    nonisolated func watch(_ name: String, report: @Sendable (Result<BrokerSummary, EndpointError>) -> Void) async {
+        var reader = BrokerSummaryReader()
+        while true {
+            let result = await glance(at: name, with: &reader).map(\.glance)
+            if Task.isCancelled { return }
+            report(result)
+            // A login that has never worked is not repeated: its command may ask the user in a window each time, and
+            // wrong passwords may lock the account.
+            if case .failure(let error) = result, error.isAboutLogin, await !accepted.contains(name) { return }
+            let pause = reader.pause(after: result)
+            guard (try? await Task.sleep(for: pause)) != nil else { return }
+        }
+    }
+
+    /// One glance at a context.
+    nonisolated func glance(
+        at name: String, with reader: inout BrokerSummaryReader
+    ) async -> Result<(broker: ConsoleBroker, glance: BrokerSummary), EndpointError> {
+        do throws(EndpointError) {
+            let broker = try await broker(named: name)
+            let glance = try await reader.read(broker.endpoints)
+            await accept(name)
+            return .success((broker, glance))
+        } catch {
+            if error.isAboutLogin { await forgetLogin(name) }
+            return .failure(error)
+        }
+    }
+
+    private func accept(_ name: String) { accepted.insert(name) }
+
+    /// The user may correct a password that has never worked: read it again at the next attempt.
+    private func forgetLogin(_ name: String) {
+        if !accepted.contains(name) { brokers[name] = nil }
+    }
+}
+
+extension EndpointError {
+    /// What has not begun if the tunnel of a context cannot be opened.
+    static let tunnel = "the tunnel"
+    /// A context names a user and no source of the password.
+    static let passwordMissing = notBegun(
+        "the login", reason: "no password is saved; Warren asks for it when you open the context")
+
+    /// Whether password or token could not be read, or the broker refuses them.
+    fileprivate var isAboutLogin: Bool {
+        switch self {
+        case .notBegun, .unauthorized: true
+        default: false
+        }
+    }
+
+    /// Why a context cannot be used, as text.
+    var contextWords: String { if case .notBegun(_, let reason) = self { reason } else { message } }
+}

@@ -1,0 +1,149 @@
+import WarrenConfig
+import WarrenDrillModel
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
+
+/// What the state on the screen must know of the other open brokers. Each of those has a state of its own.
+struct OtherBrokers: Hashable, Sendable {
+    /// The names of their contexts.
+    var names: Set<String> = []
+    /// Whether one of them runs in this process.
+    var hasEmbedded = false
+    /// What is lost there when this process ends.
+    var lossOnQuit: String?
+    /// The progress of work that goes on there.
+    var activity: String?
+
+    init(_ states: [ConsoleState] = []) {
+        for state in states {
+            names.insert(state.contextName)
+            if state.isEmbedded {
+                hasEmbedded = true
+                lossOnQuit = state.lossOnQuit.map { "\($0) That is the context \(state.contextName)." }
+            }
+            guard activity == nil, let line = state.activities.compactMap(\.lineElsewhere).first else { continue }
+            activity = "on \(state.contextName): \(line)"
+        }
+    }
+}
+
+/// A context that the user waits for.
+struct ContextOpening: Hashable, Sendable {
+    let name: String
+    let ticket: Ticket
+    /// The user that was typed for this attempt.
+    var user: String?
+}
+
+/// Switching to another broker. A state belongs to one broker for ever: the runner shows another state.
+extension ConsoleState {
+    /// The name of this state's broker.
+    var contextName: String { settings.context?.name ?? monitor.endpoint }
+
+    /// Switches to a context: at once if it is open, otherwise after it has answered.
+    mutating func switchContext(to name: String, login: Login? = nil) -> [Effect] {
+        guard settings.contexts.contains(where: { $0.name == name }) else {
+            let hint =
+                settings.contexts.contains(where: \.isConfigured)
+                ? "Tab lists all." : "\(keyName(of: .addContext)) in :context adds one."
+            return refuse("Unknown context \(name). \(hint)")
+        }
+        guard name != contextName else {
+            status = .note("\(name) is open already")
+            return panel == .contexts ? show(panelBeforeContexts) : []
+        }
+        if let reason = reasonToStay { return refuse("Still on \(contextName): \(reason).") }
+        guard !others.names.contains(name) else { return [.showContext(name)] }
+        let ticket = nextTicket()
+        opening = ContextOpening(name: name, ticket: ticket, user: login?.user)
+        status = openingStatus(name)
+        return [.openContext(ticket, name, login)]
+    }
+
+    /// Work that must not go on unseen. A move may: every context shows its progress.
+    private var reasonToStay: String? {
+        if let run = bulkRun {
+            return "\(run.verb) is at \(run.done) of \(run.total); wait, or \(keyName(of: .back)) stops it"
+        }
+        if let reason = activities.compactMap(\.reasonToStay).first { return reason }
+        guard liveMonitor.probe?.hasEnded == false else { return nil }
+        return "the probe runs; \(keyName(of: .probe)) in the Failover panel stops it"
+    }
+
+    private var panelBeforeContexts: PanelID { trail.last ?? .overview }
+
+    private func openingStatus(_ name: String) -> StatusMessage {
+        StatusMessage(outcome: .pending, text: "Opening \(name) … esc stays on \(contextName)")
+    }
+
+    /// Handles a key while a context is being opened. The user may have typed the key for either broker, so it reaches
+    /// neither.
+    mutating func press(_ key: Key, while opening: ContextOpening) -> [Effect] {
+        let action = action(for: key)
+        guard key == .escape || action == .quit || action == .suspend else {
+            status = openingStatus(opening.name)
+            return action == .redraw ? [.redraw] : []
+        }
+        self.opening = nil
+        status = .note("Still on \(contextName)")
+        guard key != .escape, key != .control("c"), let action else { return [] }
+        return perform(action)
+    }
+
+    /// A context has answered, or cannot be opened. The answer is ignored if the user has stopped waiting.
+    mutating func opened(_ ticket: Ticket, failure: EndpointError?) -> [Effect] {
+        guard let opening, opening.ticket == ticket else { return [] }
+        self.opening = nil
+        guard let failure else { return [.showContext(opening.name)] }
+        guard let label = settings.contexts.first(where: { $0.name == opening.name }),
+            label.asksForLogin(after: failure)
+        else { return refuse("Still on \(contextName): \(opening.name) cannot be opened: \(failure.contextWords)") }
+        let user = opening.user ?? label.user
+        // Without a user Warren has tried guest, which most brokers refuse.
+        let isRefused = failure != .passwordMissing && user != nil
+        status = nil
+        dialog = Form.login(
+            to: label, user: user, refusal: isRefused ? "the broker does not accept this user or password" : nil, self)
+        return []
+    }
+
+    /// This state leaves the screen. It still gets the answers of its broker.
+    mutating func hide() -> [Effect] {
+        _ = leavePast()
+        closeDialog()
+        status = nil
+        sentForm?.isAwaited = false
+        others = OtherBrokers()
+        bell = nil
+        return activities.filter(\.stopsOnSwitch).flatMap { $0.stop(&self) }
+            + (panel == .contexts ? show(panelBeforeContexts) : [])
+    }
+
+    /// This state comes onto the screen in place of another. It takes over only what belongs to the user and the
+    /// terminal.
+    mutating func appear(after other: ConsoleState) -> [Effect] {
+        commandHistory = other.commandHistory
+        know(other.settings.contexts)
+        preferences.columns = other.preferences.columns
+        // A context that names its own theme keeps it.
+        if settings.themes.themes[0] == other.settings.themes.themes[0] { theme = other.theme }
+        bell = Bell(settings.notify)
+        // The result of a change that has ended meanwhile stays on the screen.
+        if status == nil { status = .note("Now on \(contextName)") }
+        let keepsPanel = other.panel == .contexts || other.panel == panel || refusal(of: .show(other.panel)) != nil
+        return keepsPanel ? [] : show(other.panel)
+    }
+
+    /// Shows the end of a change, or an error, that has happened on another broker.
+    mutating func tell(_ event: ConsoleEvent, on context: String) {
+        var told: StatusMessage
+        switch event {
+        case .performed(let mutation, let result): told = .finished(mutation, result)
+        case .trouble(let text): told = StatusMessage(outcome: .failed, text: text)
+        default: return
+        }
+        told.text = "On \(context): \(told.text)"
+        status = told
+    }
+}

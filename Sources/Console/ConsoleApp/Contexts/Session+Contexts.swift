@@ -1,0 +1,50 @@
+import WarrenConfig
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
+
+extension ConsoleEvent {
+    init(_ event: Tunnel.Event) {
+        switch event {
+        case .down(let reason): self = .trouble("\(reason.capitalizedFirst). Warren starts it again.")
+        case .openAgain: self = .done("The tunnel is open again")
+        }
+    }
+}
+
+/// The effects that concern other brokers, and the call for problems.
+extension Session {
+    /// Opens a context and waits until it answers.
+    func openContext(_ name: String, login: Login?, _ ticket: Ticket) {
+        Task { [directory, mailbox] in mailbox.post(.contextOpened(ticket, await directory.reach(name, login: login))) }
+    }
+
+    /// Rings the bell and runs the command, as far as the user wants them.
+    func notify(_ notice: Notice) {
+        guard let notify = broker.settings.notify else { return }
+        if notify.ringsBell { screen.ringBell() }
+        guard let command = notice.command(notify) else { return }
+        Task { [mailbox] in
+            do throws(UserCommand.Failure) {
+                _ = try await command.run()
+            } catch {
+                mailbox.post(
+                    .trouble("notify command \(command.words[0]): \(error.reason). Not told: \(notice.summary)"))
+            }
+        }
+    }
+
+    /// Reads the definitions of another broker. A context is opened as for a switch, so it may be the embedded broker.
+    var otherBrokers: OtherBroker.Reader {
+        { [directory, brokersByURL] other throws(EndpointError) in
+            guard !other.isURL else {
+                guard let brokersByURL else { throw .notBegun("the comparison", reason: "name a context, not a URL") }
+                return try await brokersByURL(other)
+            }
+            let endpoints = try await directory.broker(named: other.name).endpoints
+            var source = try await DefinitionsSource.read(firstOf: endpoints)
+            source.name = other.name
+            return source
+        }
+    }
+}

@@ -1,0 +1,70 @@
+import WarrenManagementModel
+import WarrenTerminal
+
+/// A menu of actions with their keys, for users who do not know the keys yet.
+struct ActionMenu: Dialog {
+    let title: String
+    let actions: [Action]
+    var cursor = 0
+
+    let hints: [KeyHint] = [("↑↓", "choose"), ("enter", "run"), ("esc", "cancel")]
+
+    /// The actions on the selected object, changes first; nil if nothing is selected.
+    static func onSelection(_ state: ConsoleState) -> ActionMenu? {
+        guard let target = state.targetObject else { return nil }
+        let own = state.keyScope.actions.filter { action in
+            // A fault hits the selected node. Following and marking a range arrange the list.
+            if action == .faultMenu || action == .restartNode { return target.panel == .nodes }
+            return action.needsSelection && action != .follow && action != .markRange
+        }
+        let actions = own.filter { $0.group == .change } + own.filter { $0.group != .change }
+        let name = TextWidth.cutMiddle(target.id.name, 40)
+        return ActionMenu(title: name.isEmpty ? "Actions" : "Actions on \(name)", actions: actions)
+    }
+
+    /// The panels that this broker has, those without a tab first.
+    static func panels(_ state: ConsoleState) -> ActionMenu {
+        let hidden = state.hiddenPanels
+        let shown = PanelID.all.filter { !hidden.contains($0) }
+        let panels = shown.filter { $0.key == nil } + shown.filter { $0.key != nil }
+        let cursor = state.panel.key == nil ? panels.firstIndex(of: state.panel) : nil
+        return ActionMenu(title: "Panels", actions: panels.map(Action.show), cursor: cursor ?? 0)
+    }
+
+    func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
+        let place: Int? =
+            switch key {
+            case .pageUp: max(0, cursor - 10)
+            case .pageDown: min(cursor + 10, actions.count - 1)
+            case .home, "g": 0
+            case .end, "G": actions.count - 1
+            default: (key == "a" ? .down : key).move(cursor, inMenuOf: actions.count)
+            }
+        if let place {
+            state.dialog = ActionMenu(title: title, actions: actions, cursor: place)
+        } else if key.closesMenu {
+            state.closeDialog()
+        } else if let action = key == .enter ? actions[cursor] : state.settings.keys.action(for: key, among: actions) {
+            return state.closeDialog { $0.perform(action) }
+        }
+        return []
+    }
+
+    func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
+        let keys = actions.map { action in
+            let key = state.keyName(of: action)
+            // The key of a tab does not say which panel it opens.
+            let isTab = PanelID.all.contains { $0.name == action.name } && !key.hasPrefix(":")
+            return isTab ? "\(key) \(action.name)" : key
+        }
+        let width = keys.map(TextWidth.of).max() ?? 0
+        let lines = actions.enumerated().map { place, action in
+            let reason = state.refusal(of: action)
+            return DialogLine.choice(
+                TextWidth.padRight(keys[place], width + 1),
+                reason.map { "\(action.label): \($0)" } ?? action.description, isFocused: place == cursor,
+                isGrey: reason != nil)
+        }
+        canvas.putDialog(title, lines)
+    }
+}

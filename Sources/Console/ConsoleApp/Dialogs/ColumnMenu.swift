@@ -1,0 +1,62 @@
+import WarrenTerminal
+
+/// Lets the user choose and order the columns of the open list. Each change applies at once.
+struct ColumnMenu: Dialog {
+    /// The indices of all columns, in the order of the menu.
+    private var order: [Int]
+    private var shown: Set<Int>
+    private var cursor = 0
+
+    let hints: [KeyHint] = [("space", "show or hide"), ("←→", "move"), ("r", "reset"), ("enter", "done")]
+
+    init(_ state: ConsoleState) {
+        let all = Array((state.panel.listing?.columns ?? []).indices)
+        let chosen = state.chosenColumns(of: state.panel) ?? all
+        (order, shown) = (chosen + all.filter { !chosen.contains($0) }, Set(chosen))
+    }
+
+    func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
+        guard key != .enter, !key.closesMenu, let columns = state.panel.listing?.columns else {
+            state.closeDialog()
+            return []
+        }
+        var next = self
+        switch key {
+        case " " where columns[order[cursor]].isName: state.status = .note("The column of the names always stays.")
+        case " ": next.shown.formSymmetricDifference([order[cursor]])
+        case .left, "h", "K": next.moveColumn(by: -1)
+        case .right, "l", "J": next.moveColumn(by: 1)
+        case "r":
+            state.preferences.columns[state.panel.name] = nil
+            state.dialog = ColumnMenu(state)
+            return []
+        default: next.cursor = key.move(cursor, inMenuOf: order.count) ?? cursor
+        }
+        if next.order != order || next.shown != shown {
+            state.preferences.columns[state.panel.name] = next.order.filter(next.shown.contains).map {
+                columns[$0].title
+            }
+            state.list.firstColumn = 0
+        }
+        state.dialog = next
+        return []
+    }
+
+    private mutating func moveColumn(by step: Int) {
+        guard order.indices.contains(cursor + step) else { return }
+        order.swapAt(cursor, cursor + step)
+        cursor += step
+    }
+
+    func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
+        guard let columns = state.panel.listing?.columns else { return }
+        let visible = Set(state.tableLayout.places.map(\.index))
+        let lines = order.enumerated().map { place, index -> DialogLine in
+            let (title, isShown) = (columns[index].wholeTitle, shown.contains(index))
+            let text = isShown && !visible.contains(index) ? TextWidth.padRight(title, 16) + " no room" : title
+            return .choice(
+                DialogLine.check(isShown), text, isFocused: place == cursor, isGrey: !visible.contains(index))
+        }
+        canvas.putDialog("Columns", lines)
+    }
+}

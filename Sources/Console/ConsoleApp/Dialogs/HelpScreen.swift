@@ -1,0 +1,143 @@
+import WarrenManagementModel
+import WarrenTerminal
+
+/// The help: the keys of this place first, then the common ones, and what the columns mean. `/` searches it.
+struct HelpScreen: Dialog {
+    /// A line of the help.
+    enum Line: Hashable {
+        case head(String)
+        case item(keys: String, text: String, isBarred: Bool)
+        case empty
+    }
+
+    private typealias Item = (keys: String, text: String, isBarred: Bool, name: String)
+    private typealias Section = (title: String, items: [Item])
+
+    /// The first line on the screen.
+    var top = 0
+    /// What is searched for; nil before `/`.
+    var search: TextField?
+
+    var hints: [KeyHint] {
+        search == nil
+            ? [("/", "search"), ("↑↓", "scroll"), ("esc", "close")] : [("↑↓", "scroll"), ("esc", "all keys")]
+    }
+
+    func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
+        var next = self
+        switch (key, search) {
+        case ("/", nil): next = HelpScreen(search: TextField())
+        case (.escape, _?): next = HelpScreen()
+        case (.up, _), (.down, _), (.pageUp, _), (.pageDown, _), (.enter, _), (.control("c"), _), (_, nil):
+            let count = Self.lines(for: state, width: state.size.columns, matching: search?.text ?? "").count
+            guard key != "?", let top = key.scroll(top, rows: rows(in: state.size), count: count) else {
+                state.closeDialog()
+                return []
+            }
+            next.top = top
+        default:
+            next.search?.handle(key)
+            next.top = 0
+        }
+        state.dialog = next
+        return []
+    }
+
+    mutating func paste(_ line: String) {
+        var field = search ?? TextField()
+        field.insert(line)
+        self = HelpScreen(search: field)
+    }
+
+    /// How many lines fit below the field of the search.
+    private func rows(in size: Size) -> Int { max(1, size.rows - (search == nil ? 4 : 5)) }
+
+    func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
+        let size = canvas.size
+        let lines = Self.lines(for: state, width: size.columns, matching: search?.text ?? "").dropFirst(top)
+        let (inner, keyWidth) = Self.widths(size.columns)
+        let area = Rect(column: (size.columns - inner - 4) / 2, row: 1, columns: inner + 4, rows: size.rows - 2)
+        canvas.putBox("Keys: \(state.keyScope.title)", in: area, hidden: lines.count - rows(in: size))
+        if let search {
+            canvas.put("/", .key, column: area.column + 2, row: area.row + 1, on: .dialog)
+            canvas.put(field: search, column: area.column + 4, row: area.row + 1, width: inner - 2)
+        }
+        for (row, line) in zip(area.endRow - 1 - rows(in: size)..<area.endRow - 1, lines) {
+            switch line {
+            case .head(let text): canvas.put(text, .header, column: area.column + 2, row: row, on: .dialog)
+            case .item(let keys, let text, let isBarred):
+                canvas.put(keys, .key, column: area.column + 3, row: row, width: keyWidth - 1, on: .dialog)
+                canvas.put(text, isBarred ? .dim : .dialog, column: area.column + 3 + keyWidth, row: row, on: .dialog)
+            case .empty: break
+            }
+        }
+    }
+
+    /// The width inside the help on a screen of `columns`, and the width of its keys.
+    private static func widths(_ columns: Int) -> (inside: Int, keys: Int) {
+        let inside = min(100, columns - 4)
+        return (inside, min(16, inside / 3))
+    }
+
+    /// The lines of the help for the current place, wrapped to the width of the screen. A search keeps the entries that
+    /// have all of its words, and also looks at the keys of other panels.
+    static func lines(for state: ConsoleState, width columns: Int, matching search: String = "") -> [Line] {
+        let (inside, keyWidth) = widths(columns)
+        let words = search.lowercased().split(separator: " ")
+        var lines: [Line] = []
+        for section in sections(state) + (words.isEmpty ? [] : otherPanels(state)) {
+            let items = section.items.filter { item in
+                let text = "\(item.keys) \(item.text) \(item.name)".lowercased()
+                return words.allSatisfy { text.contains($0) }
+            }
+            if items.isEmpty { continue }
+            lines += (lines.isEmpty ? [] : [.empty]) + [.head(section.title)]
+            for item in items {
+                lines += TextWidth.wrap(item.text, inside - keyWidth - 1).enumerated().map {
+                    .item(keys: $0.offset == 0 ? item.keys : "", text: $0.element, isBarred: item.isBarred)
+                }
+            }
+        }
+        guard lines.isEmpty else { return lines }
+        let hint = Spelling.didYouMean(search, among: Action.all.map(\.name))
+        return [.head("Nothing found.")] + (hint.map { [.head($0)] } ?? [])
+    }
+
+    private static func item(_ action: Action, _ state: ConsoleState, refusal: String? = nil) -> Item {
+        let keys = state.settings.keys.keys(of: action).map(\.shortName).joined(separator: " ")
+        let text = refusal.map { "\(action.description) – not now: \($0)" } ?? action.description
+        return (keys.isEmpty ? ":\(action.name)" : keys, text, refusal != nil, action.name)
+    }
+
+    private static func sections(_ state: ConsoleState) -> [Section] {
+        func items(_ actions: [Action]) -> [Item] { actions.map { item($0, state, refusal: state.refusal(of: $0)) } }
+        func terms(_ terms: [(String, String)]) -> [Item] { terms.map { ($0, $1, false, "") } }
+        let own = (state.keyScope.isDetail ? [] : [Action.open]) + state.keyScope.panelActions
+        let common = state.shownActions.filter { !own.contains($0) }
+        let listing = state.panel.listing
+        var sections: [Section] = [("Here", items(own.filter { $0.group != .list } + own.filter { $0.group == .list }))]
+        if state.keyScope.isList, let column = state.sortColumn.flatMap({ listing?.columns[$0] }) {
+            sections.append(("Sorted by", terms([(column.title, column.meaning)])))
+        }
+        for group in [Action.Group.list, .move, .view, .change, .console] {
+            sections.append((group.rawValue, items(common.filter { $0.group == group })))
+        }
+        if let listing {
+            sections.append(("Columns", terms(listing.columns.map { ($0.title, $0.meaning) })))
+            sections.append(("Filter", terms(listing.filterHelp.map { ($0.form, $0.meaning) })))
+        }
+        return sections
+    }
+
+    /// The actions that this place lacks, each under the first place that has it.
+    private static func otherPanels(_ state: ConsoleState) -> [Section] {
+        var seen = Set(state.keyScope.actions)
+        let hidden = state.hiddenPanels.flatMap { [KeyScope.panel($0), .detail($0)] }
+        // The overview borrows its actions from the other panels.
+        let places = KeyScope.all.filter { !hidden.contains($0) && $0 != .panel(.overview) } + [.panel(.overview)]
+        return places.map { place in
+            let actions = place.panelActions.filter { seen.insert($0).inserted }
+            return ("In \(place.isDetail ? place.title.lowercased() : place.title)", actions.map { item($0, state) })
+        }
+    }
+}

@@ -1,0 +1,43 @@
+import WarrenTerminal
+
+/// The question before quitting or suspending a console whose broker runs in this process.
+struct LeaveQuestion: Dialog {
+    enum Way: Hashable, Sendable { case quit, suspend }
+
+    let way: Way
+    let openedAt: Duration
+    var focusesLeave = false
+
+    let takesYes = true
+    var hints: [KeyHint] {
+        [("y", way == .quit ? "quit" : "suspend"), ("esc", "stay"), ("tab", "next"), ("enter", "choose")]
+    }
+
+    func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
+        let leaves: Bool
+        switch key {
+        case .escape, .control("c"): leaves = false
+        case .tab, .backTab, .left, .right:
+            state.dialog = LeaveQuestion(way: way, openedAt: openedAt, focusesLeave: !focusesLeave)
+            return []
+        case _ where state.now - openedAt < .confirmDelay: return []
+        case .enter: leaves = focusesLeave
+        case "y", "n": leaves = key == "y"
+        default: return []
+        }
+        state.closeDialog()
+        return leaves ? [way == .quit ? .quit : .suspend] : []
+    }
+
+    func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
+        let (loss, verb) = (state.lossOnQuit, way == .quit ? "Quit" : "Suspend")
+        let text = DialogLine.wrap(
+            loss ?? "This also stops the embedded broker.", loss == nil ? .text : .warning, canvas.dialogWidth, limit: 4
+        )
+        let buttons = DialogLine.buttons([
+            ("Stay", isFocused: !focusesLeave, isEnabled: true),
+            (verb, isFocused: focusesLeave, isEnabled: true),
+        ])
+        canvas.putDialog("\(verb)?", text + [.empty, buttons])
+    }
+}

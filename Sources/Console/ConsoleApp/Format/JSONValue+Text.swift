@@ -1,0 +1,12 @@
+import Foundation
+import WarrenManagementModel
+
+extension JSONValue {
+    /// The value as JSON in one line.
+    var json: String {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        // Only a number that is not finite cannot be encoded.
+        return (try? encoder.encode(self)).map { String(decoding: $0, as: UTF8.self) } ?? description
+    }
+}

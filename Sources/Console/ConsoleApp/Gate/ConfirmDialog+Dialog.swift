@@ -1,0 +1,67 @@
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
+
+extension ConfirmDialog: Dialog {
+    var hints: [KeyHint] {
+        [("esc", "cancel"), ("tab", "next"), ("enter", "choose")] + (takesYes ? [("y", "confirm")] : [])
+    }
+    var resources: Set<Resource> { mutation.resources }
+    var preparesChange: Bool { true }
+
+    func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
+        var next = self
+        switch next.press(key, at: state.now) {
+        case .stays: state.dialog = next
+        case .cancelled:
+            state.closeDialog()
+            state.status = .note("\(mutation.words.verb) \(mutation.words.title): cancelled")
+            state.reopenForm(of: mutation)
+        case .confirmed:
+            // A refusal of the broker brings back the form that led here.
+            if state.sentForm?.mutation == mutation { state.sentForm?.isAwaited = true }
+            return state.send(confirmed)
+        }
+        return []
+    }
+
+    func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
+        let (words, vhost, width) = (mutation.words, mutation.target.vhost, canvas.dialogWidth)
+        let place = "\(vhost.isEmpty ? "on" : "vhost \(vhost) on") \(state.monitor.endpoint)"
+        var lines: [DialogLine] = [
+            .text(TextWidth.cutMiddle(words.title, width), .title), .text(TextWidth.cutMiddle(place, width), .dim),
+        ]
+        lines += (mutation.usesAMQP ? state.amqpAddressLines : []) + [.empty]
+        switch lookup {
+        case .pending: lines.append(.text("Reading the \(words.noun) again …", .text))
+        case .failed(let error): lines += DialogLine.wrap(error.message, .critical, width, limit: 4)
+        case .known(let radius):
+            lines += radius.phrases(at: state.now).flatMap { DialogLine.wrap($0.text, $0.role, width) }
+        }
+        if stops.contains(.name) {
+            let reason = typingReason == .manyMessages ? "Many messages" : "No message count yet"
+            let request = typingReason == .always ? "Type" : "\(reason): type"
+            lines += [.empty, .text("\(request) the \(words.noun)'s name to confirm.", .warning)]
+            lines.append(.field("name", typedName, isFocused: focus == .name))
+            if refusedPaste { lines.append(.text("Type the name; pasting is disabled.", .warning)) }
+        }
+        if !options.isEmpty { lines.append(.empty) }
+        lines += options.enumerated().map {
+            .choice(DialogLine.check($1.isOn), $1.label, isFocused: focus == .option($0))
+        }
+        var buttons = [("Cancel", isFocused: focus == .cancel, isEnabled: true)]
+        if stops.contains(.confirm) {
+            let label = words.button ?? words.verb.capitalizedFirst
+            buttons.append((label, isFocused: focus == .confirm, isEnabled: canConfirm))
+        }
+        let title = "\(words.verb.capitalizedFirst) \(words.noun)?"
+        canvas.putDialog(title, lines + [.empty, .buttons(buttons)], badge: state.contextBadge, page: state.dialogPage)
+    }
+}
+
+extension ConsoleState {
+    /// The line of a dialog that names the AMQP address; none if the address is unknown.
+    var amqpAddressLines: [DialogLine] {
+        settings.amqpAddress(monitor.endpoint, monitor.overview.value).map { [.text("over AMQP at \($0)", .dim)] } ?? []
+    }
+}

@@ -1,0 +1,44 @@
+import WarrenDiagnosis
+import WarrenDrillModel
+import WarrenManagementModel
+import WarrenMonitor
+
+/// Without a majority RabbitMQ reports a change as failed, and carries it out when the nodes return. So the console
+/// does not send it.
+extension ConsoleState {
+    /// The changes that repair a cluster.
+    private static let repairs: Set<Action> = [.faultMenu, .restartNode]
+    /// The changes that do not write to RabbitMQ's metadata store. Every other change does.
+    private static let withoutMetadata: Set<Action> = [
+        .purgeQueue, .browse, .move, .publish, .closeConnection, .restartShovel, .restartLink, .transferLeader,
+        .rebalance, .moveMessages, .dropMessages, .editMessage,
+    ]
+
+    /// Why the cluster cannot change its definitions; nil if it can, or if the nodes are not known.
+    var missingMajority: String? {
+        let monitor = liveMonitor
+        // Before 4.3 a RabbitMQ may keep its definitions in Mnesia, which needs no majority.
+        guard let broker = monitor.capabilities,
+            broker.product == .warren || broker.product == .rabbitMQ && broker.isAtLeast(4, 3)
+        else { return nil }
+        let nodes = monitor.cluster.nodes
+        if let name = monitor.overview.value?.node, monitor.endpoints.count == 1,
+            [.cutOff, .minority].contains(monitor.cluster[name]?.state)
+        {
+            return "\(name) is cut off from the majority; connect to another node"
+        }
+        let serving = nodes.count(where: \.isServing)
+        guard nodes.count > 1, monitor.cluster.lacksMajority else { return nil }
+        return "the cluster has no majority: \(serving) of \(nodes.count) nodes serve, \(nodes.count / 2 + 1) must"
+    }
+
+    /// Why an action must wait for the majority of the cluster; nil if it need not.
+    func majorityRefusal(of action: Action) -> String? {
+        guard action.isDangerous, !Self.repairs.contains(action) else { return nil }
+        // A probe that runs can always be stopped.
+        if action == .probe, liveMonitor.probe?.hasEnded == false { return nil }
+        // A node of Warren serves no request at all in a minority.
+        if Self.withoutMetadata.contains(action), monitor.capabilities?.product != .warren { return nil }
+        return missingMajority
+    }
+}

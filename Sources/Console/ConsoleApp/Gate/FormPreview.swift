@@ -1,0 +1,63 @@
+import WarrenManagementModel
+import WarrenTerminal
+
+/// What the change of the open form would do, read from the broker while the user fills the form in.
+struct FormPreview: Sendable {
+    let mutation: Mutation
+    let ticket: Ticket
+    var lookup = ConfirmDialog.Lookup.pending
+}
+
+extension Mutation {
+    /// The same change for a form that shows what it will do. If that was not shown in time, it asks about any warning.
+    var withPreview: Mutation {
+        var mutation = self
+        (mutation.hasPreview, mutation.asksOnSideEffects) = (true, true)
+        return mutation
+    }
+}
+
+extension Form {
+    /// The change that the form would send now, if that has a preview.
+    fileprivate var previewed: Mutation? {
+        guard case .change(let mutation)? = try? make(fields), mutation.hasPreview else { return nil }
+        return mutation
+    }
+}
+
+extension ConsoleState {
+    /// Reads the preview of the open form: at once when the form opens, and later whenever the keys rest after a change.
+    mutating func settlePreview() -> [Effect] {
+        guard let form = dialog as? Form else {
+            formPreview = nil
+            return []
+        }
+        guard let mutation = form.previewed, formPreview?.mutation != mutation,
+            form.openedAt == now || now - inputAt >= Self.restTime
+        else { return [] }
+        let ticket = nextTicket()
+        formPreview = FormPreview(mutation: mutation, ticket: ticket)
+        return [.reread(ticket, mutation)]
+    }
+
+    /// Whether the form has shown all that a confirmation of this change would, for long enough to be seen.
+    func hasPreviewed(_ mutation: Mutation) -> Bool {
+        guard formPreview?.mutation == mutation, case .known(let radius)? = formPreview?.lookup else { return false }
+        let age = now - radius.readAt
+        return !radius.needsTypedName && age <= BlastRadius.maxAge && (radius.warnings.isEmpty || age >= .confirmDelay)
+    }
+
+    /// The lines above the fields of a form.
+    func previewLines(of form: Form, width: Int) -> [DialogLine] {
+        var phrases: [Phrase] = form.summary.map { [($0, .text)] } ?? []
+        if let mutation = form.previewed {
+            switch formPreview?.mutation == mutation ? formPreview?.lookup : nil {
+            // The first sentence is the form's summary.
+            case .known(let radius): phrases += radius.phrases(at: now).dropFirst()
+            case .failed(let error): phrases.append((error.reason.capitalizedFirst + ".", .dim))
+            case .pending, nil: phrases.append(("Checking the queues …", .dim))
+            }
+        }
+        return phrases.flatMap { DialogLine.wrap($0.text, $0.role, width) } + (phrases.isEmpty ? [] : [.empty])
+    }
+}

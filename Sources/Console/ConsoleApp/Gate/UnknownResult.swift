@@ -1,0 +1,87 @@
+import WarrenManagementModel
+import WarrenMonitor
+
+/// A change that was sent and not answered. RabbitMQ carries such a change out when its majority returns, however late,
+/// so the console shows it until the broker's state tells the result.
+struct UnknownResult: Sendable {
+    /// How often the broker is asked.
+    static let checkInterval: Duration = .seconds(3)
+    /// A change that a cluster with a majority has not shown for this long has failed. RabbitMQ gives up after 60 s.
+    static let patience: Duration = .seconds(90)
+
+    let mutation: Mutation
+    let since: Duration
+    /// When to ask next; nil while a request is in flight, and for a change without ``Mutation/evidence``.
+    var nextCheck: Duration?
+    /// Since when every answer has said that the change is not there.
+    var absentSince: Duration?
+
+    init(_ mutation: Mutation, at now: Duration) {
+        (self.mutation, since) = (mutation, now)
+        nextCheck = mutation.evidence == nil ? nil : now
+    }
+
+    var title: String { "\(mutation.words.verb) \(mutation.words.title)" }
+}
+
+extension ConsoleState {
+    /// The line that every panel shows while a result is unknown.
+    var unknownResultLine: String? {
+        guard let first = unknownResults.first else { return nil }
+        let more = unknownResults.count > 1 ? " (and \(Figures.exact(unknownResults.count - 1)) more)" : ""
+        return "Result unknown for \(Figures.age(now - first.since)): \(first.title)\(more). It may still happen."
+    }
+
+    /// The key that ends the wait; nil while that key would stop a move, a drill or a tail.
+    var unknownResultHint: String? { activities.isEmpty ? "\(keyName(of: .stopMove)) stops waiting" : nil }
+
+    /// Takes the oldest unknown result off the screen.
+    mutating func stopWaiting() {
+        guard !unknownResults.isEmpty else { return }
+        status = .note("\(unknownResults.removeFirst().title): no longer watched; it may still be carried out")
+    }
+
+    /// Remembers a change that has ended without a result.
+    mutating func watch(_ mutation: Mutation, after result: Result<MutationResult, EndpointError>) {
+        // A job reports what it has done by itself.
+        guard case .failure(let error) = result, error.leavesResultUnknown, !mutation.onlyReads, mutation.job == nil
+        else { return }
+        unknownResults.append(UnknownResult(mutation, at: now))
+    }
+
+    /// Asks for the results that are due. Without a majority the broker's state proves nothing.
+    mutating func checkUnknownResults() -> [Effect] {
+        guard !unknownResults.isEmpty else { return [] }
+        let isWaiting = missingMajority != nil
+        var effects: [Effect] = []
+        for place in unknownResults.indices {
+            if isWaiting { unknownResults[place].absentSince = nil }
+            guard !isWaiting, let due = unknownResults[place].nextCheck, due <= now else { continue }
+            unknownResults[place].nextCheck = nil
+            effects.append(.verify(unknownResults[place].mutation))
+        }
+        return effects
+    }
+
+    /// The broker has shown whether a change is there; nil if it could not tell.
+    mutating func verified(_ mutation: Mutation, isDone: Bool?) -> [Effect] {
+        guard let place = unknownResults.firstIndex(where: { $0.mutation == mutation }) else { return [] }
+        var unknown = unknownResults[place]
+        let hasMajority = monitor.nodes.value != nil && !monitor.nodes.isStale && missingMajority == nil
+        unknown.absentSince = isDone == false && hasMajority ? unknown.absentSince ?? now : nil
+        unknown.nextCheck = now + UnknownResult.checkInterval
+        unknownResults[place] = unknown
+        if isDone == true {
+            let age = Figures.age(now - unknown.since)
+            status = StatusMessage(outcome: .accepted, text: "\(unknown.title): carried out, seen after \(age)")
+            conclude(mutation)
+        } else if let start = unknown.absentSince, now - start >= UnknownResult.patience {
+            let reason = "the broker has not shown it in \(Figures.age(now - start)) with a majority"
+            status = StatusMessage(outcome: .failed, text: "\(unknown.title): not carried out: \(reason)")
+        } else {
+            return []
+        }
+        unknownResults.remove(at: place)
+        return [.monitor(.refresh)]
+    }
+}

@@ -1,0 +1,46 @@
+import Foundation
+import WarrenConfig
+import WarrenTerminal
+
+/// The keys of the actions: the user's own, or else the standard ones.
+package struct KeyMap: Sendable {
+    /// The keys that the user has chosen.
+    let bindings: [Action: [Key]]
+
+    package static let standard = KeyMap(bindings: [:])
+
+    /// The keys of an action.
+    func keys(of action: Action) -> [Key] { bindings[action] ?? action.defaultKeys }
+
+    /// The first of some actions that has a key.
+    func action(for key: Key, among actions: [Action]) -> Action? { actions.first { keys(of: $0).contains(key) } }
+
+    /// The user's keys: those of the given file, else those of `$XDG_CONFIG_HOME/warren/keys.yaml` if it exists, else
+    /// the standard keys. Throws all errors in the file.
+    package static func load(path: String?, environment: [String: String]) throws(KeyFileErrors) -> KeyMap {
+        let file: URL
+        if let path {
+            file = URL(filePath: path)
+        } else {
+            guard let own = YAMLFile.folder(environment)?.appending(path: "keys.yaml"),
+                FileManager.default.fileExists(atPath: own.path(percentEncoded: false))
+            else { return standard }
+            file = own
+        }
+        let text: String
+        do throws(FileError) {
+            text = try YAMLFile.text(of: file)
+        } catch {
+            throw KeyFileErrors(errors: [error])
+        }
+        return try KeyFile.parse(text, file: file.path(percentEncoded: false))
+    }
+}
+
+extension ConsoleState {
+    /// The shortest name of an action's first key, or else its command.
+    func keyName(of action: Action) -> String { settings.keys.keys(of: action).first?.shortName ?? ":\(action.name)" }
+
+    /// What a key does here.
+    func action(for key: Key) -> Action? { settings.keys.action(for: key, among: keyScope.actions) }
+}

@@ -1,0 +1,42 @@
+package import WarrenConfig
+package import WarrenDrillModel
+import WarrenManagementModel
+package import WarrenMessagesModel
+package import WarrenMonitor
+
+/// Everything that belongs to one broker: how the console reaches it, and what the console may do there.
+package struct ConsoleBroker: Sendable {
+    /// Its management endpoints, of which the first that answers is used; never empty.
+    package let endpoints: [PollingClient.Endpoint]
+    /// What the console starts with on this broker, such as its lock.
+    package var settings: ConsoleSettings
+    /// How often to refresh.
+    package var interval: Duration
+    /// Moves messages over AMQP.
+    package var mover: (any MessageMoving)?
+    /// Measures confirms over AMQP; nil if no address is known (``ConsoleSettings/probeName``).
+    package var probe: (any ConfirmProbing)?
+    /// Runs drills on this broker, without crashes.
+    package var drills: (any DrillRunning)?
+    /// Called whenever the screen changes, with whether it shows the timeline of the cluster.
+    package var onTimeline: (@Sendable (_ isShown: Bool) -> Void)?
+    /// Called after a purge that has kept a copy. The broker itself sees only a consumer, and no purge.
+    package var onPurgeWithCopy: (@Sendable (_ vhost: String, _ queue: String) -> Void)?
+    /// The tunnel through which it is reached.
+    package var tunnel: Tunnel?
+
+    /// A broker with at least one endpoint.
+    package init(
+        endpoints: [PollingClient.Endpoint], settings: ConsoleSettings,
+        interval: Duration = PollingLimits.defaultInterval, mover: (any MessageMoving)? = nil,
+        probe: (any ConfirmProbing)? = nil, drills: (any DrillRunning)? = nil
+    ) {
+        precondition(!endpoints.isEmpty, "a console needs an endpoint")
+        self.endpoints = endpoints
+        self.settings = settings
+        self.interval = interval
+        self.mover = mover
+        self.probe = probe
+        self.drills = drills
+    }
+}

@@ -1,0 +1,48 @@
+import WarrenDrillModel
+import WarrenManagementModel
+import WarrenMessagesModel
+import WarrenMonitor
+import WarrenTerminal
+
+/// Something that happened to the console.
+indirect enum ConsoleEvent: Sendable {
+    /// A key was pressed.
+    case key(Key)
+    /// A text was pasted.
+    case paste(String)
+    /// The mouse was used.
+    case mouse(MouseEvent)
+    /// The user's editor has ended with this text.
+    case edited(Result<[UInt8], Editor.Failure>)
+    /// Another process asked this one to suspend (SIGTSTP).
+    case suspendAsked
+    /// The terminal has this size now.
+    case resize(Size)
+    /// The monitor has a new state.
+    case monitor(MonitorState)
+    /// The object of a change was read again, for the confirmation.
+    case reread(Ticket, Result<BlastRadius, EndpointError>)
+    /// A context has answered, or cannot be opened.
+    case contextOpened(Ticket, Result<ConsoleBroker, EndpointError>)
+    /// A change has ended.
+    case performed(Mutation, Result<MutationResult, EndpointError>)
+    /// The broker shows a change whose result was unknown, or does not; nil if it cannot tell.
+    case verified(Mutation, isDone: Bool?)
+    /// A ``Request`` or a running change has news for its panel, which this function stores.
+    case news(@Sendable (inout ConsoleState) -> Void)
+    /// Moves of earlier consoles were killed before they ended.
+    case interrupted([ActionRecord])
+    /// An action that does not change the broker has succeeded.
+    case done(String)
+    /// An error that does not belong to a change, but that the user should know.
+    case trouble(String)
+    /// Time has passed.
+    case tick
+
+    var isOfUser: Bool {
+        switch self {
+        case .key, .paste, .mouse, .edited: true
+        default: false
+        }
+    }
+}

@@ -1,0 +1,166 @@
+import Foundation
+import WarrenConfig
+import WarrenManagementModel
+import WarrenMessagesModel
+import WarrenMonitor
+import WarrenTerminal
+
+/// One run of the console: waits for input and answers, passes them to the states, and draws one of these.
+///
+/// Each broker has its own state, session and mailbox, and only input goes to the one on the screen. So no dialog, undo
+/// or late answer of one broker can reach another.
+final class ConsoleLoop {
+    /// How long to wait for running changes when quitting.
+    private static let changeWait: Duration = .seconds(2)
+    /// How long to wait for a move, a drill or held messages. If messages that a move has sent are not confirmed, they remain in both
+    /// places. A drill must delete its queues.
+    private static let jobWait: Duration = .seconds(10)
+    /// How long a frame waits for the monitor to sort the queues or to turn a page.
+    private static let pageWait: Duration = .milliseconds(8)
+
+    private let screen: Screen
+    private let open: (ConsoleBroker) -> OpenBroker
+    /// The broker on the screen.
+    private var shown: OpenBroker
+    /// The brokers that were on the screen before.
+    private var hidden: [OpenBroker] = []
+    /// What was found out about messages at risk after the user had quit; nil before that.
+    private(set) var unseenResults: [String]?
+
+    init(_ broker: ConsoleBroker, directory: BrokerDirectory, screen: Screen, waker: Waker, options: ConsoleOptions) {
+        self.screen = screen
+        open = { OpenBroker($0, directory: directory, screen: screen, waker: waker, options: options) }
+        shown = open(broker)
+        shown.session.recorder.writer = options.recording
+    }
+
+    /// Runs until the end. The state gets `first` before any input.
+    func run(after first: ConsoleEvent?) -> ConsoleRunner.End {
+        if let first { shown.update(first) }
+        while true {
+            // A frame with the old rows would only delay the new ones.
+            let awaitsPage = exchange(&shown.session.awaitsPage, with: false)
+            if !awaitsPage { draw() }
+            let ticking = [shown] + hidden.filter(\.state.hasWork)
+            let wait = ticking.map { $0.state.nextTick - $0.session.client.now }.min() ?? .zero
+            let events = screen.events(timeout: awaitsPage ? Self.pageWait : max(.zero, wait))
+            for event in events where !shown.state.isPastedYes(event, among: events) {
+                if let end = shown.session.handle(event, &shown.state) {
+                    finish()
+                    return end
+                }
+                followSwitch()
+            }
+            receiveAnswers()
+            for broker in [shown] + hidden { broker.update(.tick) }
+        }
+    }
+
+    private func draw() {
+        shown.state.others = OtherBrokers(hidden.map(\.state))
+        screen.draw(shown.state.render(screen.size))
+    }
+
+    private func receiveAnswers() {
+        for broker in [shown] + hidden {
+            for event in broker.session.mailbox.drain() {
+                broker.update(event)
+                if case .performed(let mutation, .success(let result)) = event {
+                    unseenResults? += result.atRisk.map {
+                        "\(mutation.words.verb) \(mutation.words.title): \($0.clause)"
+                    }
+                }
+                if broker !== shown { shown.state.tell(event, on: broker.state.contextName) }
+                followSwitch()
+            }
+        }
+    }
+
+    /// Puts the context on the screen that the shown state has asked for.
+    private func followSwitch() {
+        guard let name = shown.session.wantedContext.take() else { return }
+        let reached = shown.session.reached.take().flatMap { $0.settings.context?.name == name ? $0 : nil }
+        guard let next = hidden.first(where: { $0.state.contextName == name }) ?? reached.map(open) else {
+            preconditionFailure("a state asks only for a context that is open or has just answered")
+        }
+        next.appear(after: shown)
+        shown.hide()
+        hidden = hidden.filter { $0 !== next } + [shown]
+        shown = next
+        shown.state.others = OtherBrokers(hidden.map(\.state))
+    }
+
+    /// Waits a short time for running changes, so that their results are logged, and for the end of a tail.
+    private func finish() {
+        let all = [shown] + hidden
+        unseenResults = []
+        shown.state.opening = nil
+        for broker in all { broker.session.stop(&broker.state) }
+        let hasJob = all.contains {
+            $0.state.feed?.isQueue == true || $0.state.activities.contains { !$0.stopsOnSwitch }
+        }
+        let deadline = ContinuousClock.now + (hasJob ? Self.jobWait : Self.changeWait)
+        while all.contains(where: { $0.session.pendingChanges > 0 || $0.session.workers.isBusy }), .now < deadline {
+            draw()
+            // A terminal that has gone says so at once, each time.
+            if screen.events(timeout: max(.zero, deadline - .now)).contains(.terminate(signal: SIGHUP)) {
+                Thread.sleep(forTimeInterval: 0.05)
+            }
+            receiveAnswers()
+        }
+        for broker in all { broker.session.save(&broker.state, isLast: true) }
+    }
+}
+
+/// A broker that the console has opened: its state, its polling, and the session for its effects.
+private final class OpenBroker {
+    var state: ConsoleState
+    var session: Session
+    private let polling: Task<Void, Never>
+
+    init(_ broker: ConsoleBroker, directory: BrokerDirectory, screen: Screen, waker: Waker, options: ConsoleOptions) {
+        let mailbox = Mailbox<ConsoleEvent>(waker: waker)
+        var settings = broker.settings
+        settings.actionLog = options.actionLog
+        let client = PollingClient(
+            endpoints: broker.endpoints, interval: broker.interval, visible: PanelID.overview.resources,
+            queues: settings.queues, diagnosis: settings.diagnosis
+        ) {
+            mailbox.post(latest: .monitor($0))
+        }
+        let monitor = MonitorState(endpoints: broker.endpoints.map(\.address), queues: settings.queues)
+        state = ConsoleState(settings: settings, monitor: monitor, size: screen.size, panel: options.panel)
+        state.glyphs = screen.glyphs
+        session = Session(
+            screen: screen, broker: broker, client: client, mailbox: mailbox, actionLog: options.actionLog,
+            directory: directory, brokersByURL: options.otherBrokers, scratchDrills: options.drills,
+            recorder: Recorder(events: EventFile(beside: options.actionLog)))
+        do {
+            try state.restoreEvents(from: EventFile(beside: options.actionLog))
+        } catch {
+            mailbox.post(.trouble("earlier events cannot be read: \(error.systemReason)"))
+        }
+        polling = Task { await client.run() }
+        broker.tunnel?.report { mailbox.post(ConsoleEvent($0)) }
+        for effect in state.restore(from: PreferencesFile(beside: options.actionLog)) { session.run(effect, &state) }
+    }
+
+    deinit { polling.cancel() }
+
+    func update(_ event: ConsoleEvent) { session.update(&state, event) }
+
+    func appear(after other: OpenBroker) {
+        session.client.send(.rest(false))
+        update(.resize(session.screen.size))
+        for effect in state.appear(after: other.state) { session.run(effect, &state) }
+        update(.tick)
+    }
+
+    /// A remote broker is not polled until it appears again. The embedded one is: the question before quitting counts
+    /// its clients.
+    func hide() {
+        for effect in state.hide() { session.run(effect, &state) }
+        update(.tick)
+        session.client.send(.rest(!state.isEmbedded))
+    }
+}

@@ -1,0 +1,28 @@
+package import WarrenDrillModel
+import WarrenManagementModel
+
+/// What the console's runner needs besides its brokers.
+package struct ConsoleOptions: Sendable {
+    /// The panel to open first.
+    package var panel: PanelID
+    /// Where changes are recorded. The theme, the columns and the sort orders are kept beside it.
+    package var actionLog: ActionLog
+    /// Reads the definitions of a broker that is named by a URL; nil if only files and contexts can be compared.
+    package var otherBrokers: OtherBroker.Reader?
+    /// Runs drills on a throw-away cluster.
+    package var drills: (any DrillRunning)?
+    /// Where standard output and error go while the console owns the terminal, a file of mode 0600; `nil` discards
+    /// them.
+    package var outputLog: String?
+    /// Takes what the console sees of the broker that it starts on.
+    package var recording: RecordingWriter?
+    /// Gets what the user must know and could not be shown any more, once the terminal is restored.
+    package var tellAfterwards: @Sendable (String) -> Void = { _ in }
+
+    /// Options. The action log has no default, because it is in the user's home directory.
+    package init(actionLog: ActionLog, panel: PanelID = .overview, outputLog: String? = nil) {
+        self.actionLog = actionLog
+        self.panel = panel
+        self.outputLog = outputLog
+    }
+}

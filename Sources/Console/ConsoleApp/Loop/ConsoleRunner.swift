@@ -1,0 +1,219 @@
+import Foundation
+import WarrenConfig
+import WarrenDrillModel
+import WarrenManagementModel
+import WarrenMonitor
+package import WarrenTerminal
+
+/// Runs the console on a terminal: the only part with side effects.
+///
+/// One thread, the one that calls ``run()``, owns the screen: it waits for input, signals and answers, handles all that
+/// have arrived, and draws once. Slow work runs in tasks that post their results.
+///
+/// ```swift
+/// Screen.blockSignals()                    // first thing in the program
+/// let themes = try ThemeLibrary(wanted: nil, environment: environment)
+/// let log = ActionLog.standard(environment: environment)
+/// let broker = ConsoleBroker(endpoints: [endpoint], settings: ConsoleSettings(themes: themes))
+/// let runner = ConsoleRunner(broker: broker, options: ConsoleOptions(actionLog: log), open: openContext)
+/// let end = try runner.run()
+/// ```
+package struct ConsoleRunner {
+    /// How a console ended.
+    package enum End: Hashable, Sendable {
+        /// The user quit.
+        case quit
+        /// This signal asked the process to end, or the terminal went away (as SIGHUP).
+        case signal(Int32)
+    }
+
+    private let broker: ConsoleBroker
+    private let directory: BrokerDirectory
+    private let options: ConsoleOptions
+
+    /// A console that starts on a broker. `open` opens another of ``ConsoleSettings/contexts``.
+    package init(broker: ConsoleBroker, options: ConsoleOptions, open: @escaping BrokerDirectory.Open) {
+        self.broker = broker
+        directory = BrokerDirectory(first: broker, open: open)
+        self.options = options
+    }
+
+    /// Opens the screen, runs until the end, and restores the terminal in every case. Call it only once;
+    /// ``Screen/blockSignals()`` must have been called before any thread started. Blocks the calling thread.
+    package func run() throws(ScreenError) -> End {
+        let waker = try Waker()
+        let screen = try Screen(options: Screen.Options(logPath: options.outputLog, hasMouse: true), waker: waker)
+        var lastWords: [String] = []
+        defer { lastWords.forEach(options.tellAfterwards) }
+        defer { screen.close() }
+        defer { UserCommand.killDetached() }
+        let loop = ConsoleLoop(broker, directory: directory, screen: screen, waker: waker, options: options)
+        defer { lastWords = loop.unseenResults ?? [] }
+        return loop.run(after: interruptedMoves())
+    }
+}
+
+extension ConsoleRunner {
+    /// The event that reports moves of earlier consoles that were killed; nil if there are none.
+    private func interruptedMoves() -> ConsoleEvent? {
+        do {
+            let moves = try options.actionLog.claimInterruptedMoves()
+            return moves.isEmpty ? nil : .interrupted(moves)
+        } catch {
+            return .trouble("the action log cannot be read: \(error.systemReason)")
+        }
+    }
+}
+
+/// Carries out the effects of one broker's state, on that broker.
+struct Session {
+    let screen: Screen
+    let broker: ConsoleBroker
+    let client: PollingClient
+    let mailbox: Mailbox<ConsoleEvent>
+    let actionLog: ActionLog
+    /// Opens the other brokers.
+    let directory: BrokerDirectory
+    let brokersByURL: OtherBroker.Reader?
+    let scratchDrills: (any DrillRunning)?
+    var recorder: Recorder
+    let workers = Workers()
+    /// The broker that has answered last after ``Effect/openContext(_:_:_:)``.
+    var reached: ConsoleBroker?
+    /// The context that the state wants on the screen in its place.
+    var wantedContext: String?
+    /// The long changes that run. If cancelled, they end cleanly.
+    var jobs: [Mutation.Job: Task<Void, Never>] = [:]
+    /// Number of changes that were sent and have not ended.
+    var pendingChanges = 0
+    var hasQuit = false
+    /// Whether the monitor was asked for another page of queues, and has sent no state since.
+    var awaitsPage = false
+    /// The preferences as they were last saved; nil while they have not changed since.
+    var savedPreferences: Preferences?
+
+    private var desk: Desk { Desk(screen: screen, mailbox: mailbox) }
+
+    /// Handles an input. Returns how the console ends; nil if it goes on.
+    mutating func handle(_ event: InputEvent, _ state: inout ConsoleState) -> ConsoleRunner.End? {
+        if case .terminate(let signal) = event { return .signal(signal) }
+        update(&state, desk.event(for: event))
+        return hasQuit ? .quit : nil
+    }
+
+    mutating func update(_ state: inout ConsoleState, _ event: ConsoleEvent) {
+        if case .monitor = event { awaitsPage = false }
+        if case .performed = event { pendingChanges -= 1 }
+        if case .performed(let mutation, .success(.moved(let tally, _))) = event, tally.isComplete,
+            mutation.words.verb == "purge"
+        {
+            broker.onPurgeWithCopy?(mutation.target.vhost, mutation.target.name)
+        }
+        if case .contextOpened(_, .success(let other)) = event { reached = other }
+        let preferences = state.preferences
+        let effects = state.update(event, at: client.now)
+        if state.preferences != preferences { savedPreferences = savedPreferences ?? preferences }
+        for effect in effects { run(effect, &state) }
+        save(&state)
+    }
+
+    /// Writes the new events, the recording and the preferences.
+    mutating func save(_ state: inout ConsoleState, isLast: Bool = false) {
+        // Saving these waits for the disk, so it is done once the keys rest.
+        if isLast || state.now - state.inputAt >= ConsoleState.restTime, let old = savedPreferences.take() {
+            state.savePreferences(since: old, to: PreferencesFile(beside: actionLog))
+        }
+        do {
+            try recorder.save(&state, isLast: isLast)
+        } catch {
+            mailbox.post(.trouble((error as? RecordingError)?.description ?? error.systemReason))
+        }
+    }
+
+    mutating func run(_ effect: Effect, _ state: inout ConsoleState) {
+        if effect == .monitor(.refresh) { workers.refresh() }
+        if case .monitor(.list) = effect { awaitsPage = true }
+        if case .monitor(.show(let resources)) = effect { broker.onTimeline?(resources.contains(.timeline)) }
+        switch effect {
+        case .monitor(let command): client.send(command)
+        case .reread(let ticket, let mutation): reread(mutation, ticket)
+        case .perform(let mutation):
+            pendingChanges += 1
+            let task = perform(mutation, shownAs: state.monitor.endpoint)
+            if let job = mutation.job { jobs[job] = task }
+        case .verify(let mutation):
+            let (endpoint, mailbox) = (client.endpoint, mailbox)
+            Task { mailbox.post(.verified(mutation, isDone: await mutation.isDone(at: endpoint))) }
+        case .stop(let job): jobs[job]?.cancel()
+        case .request(let request): request.base.send(services)
+        case .edit(let text, let isJSON):
+            let result = screen.lend { Editor.edit(text, isJSON: isJSON) }
+            // Before any other event, which would find the browser idle.
+            update(&state, .edited(result))
+            mailbox.post(.resize(screen.size))
+        case .copy, .export, .save, .redraw, .suspend: desk.run(effect)
+        case .openContext(let ticket, let name, let login): openContext(name, login: login, ticket)
+        case .showContext(let name): wantedContext = name
+        case .notify(let notice): notify(notice)
+        case .quit: hasQuit = true
+        }
+    }
+
+    private var services: BrokerServices {
+        BrokerServices(
+            endpoint: client.endpoint, monitor: client, probe: broker.probe, mover: broker.mover,
+            otherBrokers: otherBrokers, directory: directory, drills: (broker.drills, scratchDrills), workers: workers,
+            post: mailbox.post(_:))
+    }
+
+    private func reread(_ mutation: Mutation, _ ticket: Ticket) {
+        let (endpoint, mailbox) = (client.endpoint, mailbox)
+        Task { mailbox.post(.reread(ticket, await mutation.readAnew(endpoint))) }
+    }
+
+    /// Logs the change, makes it, and logs its result. A change that cannot be logged is not made. Nor is one if the
+    /// endpoint in use is no longer the one shown.
+    private func perform(_ mutation: Mutation, shownAs address: String) -> Task<Void, Never>? {
+        let (context, mailbox, log) = (services, mailbox, actionLog)
+        let endpoint = context.endpoint
+        guard endpoint.address == address else {
+            let reason = "the console has switched to another endpoint"
+            mailbox.post(.performed(mutation, .failure(.notBegun("the change", reason: reason))))
+            return nil
+        }
+        return Task {
+            do {
+                try log.append(ActionRecord(mutation, endpoint: endpoint.address, time: Date()))
+            } catch {
+                let reason = "it could not be logged: \(error.systemReason)"
+                mailbox.post(.performed(mutation, .failure(.notBegun("the change", reason: reason))))
+                return
+            }
+            let result = await mutation.run(context)
+            let record = ActionRecord(mutation, endpoint: endpoint.address, time: Date(), result: result)
+            do {
+                try log.append(record)
+                mailbox.post(.performed(mutation, result))
+            } catch {
+                mailbox.post(.performed(mutation, result))
+                mailbox.post(.trouble("the result of this change could not be logged: \(error.systemReason)"))
+            }
+        }
+    }
+
+    /// Stops the work on the broker, before the console ends. Changes that run still answer.
+    mutating func stop(_ state: inout ConsoleState) {
+        if let probe = state.end() {
+            // Stopping the probe deletes its queues.
+            pendingChanges += 1
+            let (client, mailbox) = (client, mailbox)
+            Task {
+                await client.probe(nil, named: nil)
+                mailbox.post(.performed(.stopProbe(probe), .success(.accepted)))
+            }
+        }
+        for job in jobs.values { job.cancel() }
+        workers.close()
+        state.bell = nil
+    }
+}

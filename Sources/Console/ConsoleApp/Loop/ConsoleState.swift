@@ -1,0 +1,151 @@
+import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenTerminal
+
+/// The whole state of the console at one moment. A pure value: ``update(_:at:)`` changes it, ``render(_:)`` draws it.
+package struct ConsoleState: Sendable {
+    /// What it was started with, and the contexts that were added since.
+    @Indirect var settings: ConsoleSettings
+    /// What the monitor knows.
+    @Indirect var monitor: MonitorState
+    /// The monitor's time.
+    package internal(set) var now: Duration = .zero
+    /// The terminal's size.
+    package internal(set) var size: Size { didSet { panelSize = ChromeLayout(size).panel.size } }
+    /// The size of the open panel's area.
+    var panelSize: Size
+    /// The panel that is open.
+    package internal(set) var panel: PanelID
+    /// The colours in use.
+    @Indirect var theme: Theme
+
+    /// The choices that the next console starts with.
+    @Indirect var preferences = Preferences()
+
+    /// What the terminal can draw besides letters.
+    package var glyphs = GlyphSet.braille
+
+    /// Whether this is a snapshot to print, without keys and selection.
+    var isSnapshot = false
+    /// Decides whether changes are allowed.
+    @Indirect var gate: Gate
+    /// The page of queues to ask for. Its vhost is that of every list.
+    var pageRequest: QueuePageRequest
+    private var lists: [PanelID: ObjectList] = [:]
+    /// The own state of each panel that has one.
+    private var panels: [PanelID: any Panel] = [:]
+    var dialog: (any Dialog)? { didSet { if dialog == nil { dialogPage = 0 } } }
+    /// Which part of a long question is shown.
+    var dialogPage = 0
+    @Indirect var formPreview: FormPreview?
+    /// When the user last pressed a key, clicked, or came back from the editor.
+    var inputAt: Duration = .zero
+    /// The bodies that were published last, the newest first.
+    var publishedBodies: [String] = []
+    /// The last form whose change was not accepted yet.
+    @Indirect var sentForm: SentForm?
+    /// When ctrl-c was pressed; nil if another key followed.
+    var interruptedAt: Duration?
+    var status: StatusMessage? { didSet { statusAt = now } }
+    /// When the status message appeared.
+    private(set) var statusAt: Duration = .zero
+    /// Several changes that run one after the other.
+    @Indirect var bulkRun: BulkRun?
+    /// The changes that were sent and not answered, the oldest first.
+    var unknownResults: [UnknownResult] = []
+    /// The action that ran last. The open dialog belongs to it.
+    var lastAction: Action?
+    /// The changes of this console that can be undone, the last one at the end.
+    var undoable: [Undo] = []
+    /// The other brokers that are open.
+    @Indirect var others = OtherBrokers()
+    /// The context that the user waits for; meanwhile keys do nothing.
+    @Indirect var opening: ContextOpening?
+    /// Tells of problems that appear; nil if the user is not told of them, and while another broker is on the screen.
+    @Indirect var bell: Bell?
+    /// The problems of the state on the screen.
+    @Indirect var problems = ShownProblems()
+    /// The commands typed so far.
+    var commandHistory = CommandHistory()
+    /// The guided tour; nil if there is none or the user has hidden it.
+    var tour: Tour?
+    var trail = Trail()
+    /// Whether tables keep all their columns and are scrolled sideways.
+    var showsAllColumns = false
+    /// Earlier states of the monitor, to look back.
+    @Indirect var past = StateHistory()
+    /// Nil unless the console plays a recording.
+    var playback: Playback?
+    @Indirect var follower = ScreenFollower()
+    /// When the selection last moved; the detail is requested once the selection rests.
+    var selectedAt: Duration = .zero
+    private var lastTicket = 0
+
+    /// Creates the state of a console before the first answer.
+    package init(settings: ConsoleSettings, monitor: MonitorState, size: Size, panel: PanelID = .overview) {
+        self.settings = settings
+        var gate = Gate(isReadOnly: settings.isReadOnly, lock: settings.lock)
+        if settings.context?.isReadOnly == true { gate.readOnlyContext = settings.context?.name }
+        self.gate = gate
+        bell = Bell(settings.notify)
+        self.monitor = monitor
+        self.size = size
+        panelSize = ChromeLayout(size).panel.size
+        self.panel = panel
+        theme = settings.themes.themes[0]
+        pageRequest = settings.queues
+        now = monitor.time
+
+        updateProblems()
+        for panel in PanelID.all { updateList(of: panel) }
+        updateOverview()
+        tour = settings.hasTour ? Tour() : nil
+        status =
+            (settings.problems + settings.themes.problems).first.map { StatusMessage(outcome: .failed, text: "\($0)") }
+            ?? settings.welcome?.status(self)
+    }
+
+    /// Where the keys apply now.
+    var keyScope: KeyScope { list.opened == nil ? .panel(panel) : .detail(panel) }
+
+    /// The list of a panel; empty for a panel that is no list.
+    subscript(panel: PanelID) -> ObjectList {
+        get { lists[panel, default: ObjectList(panel)] }
+        set { lists[panel] = newValue }
+    }
+
+    /// The own state of a panel.
+    subscript<Own: Panel>(type: Own.Type) -> Own {
+        get { panels[PanelID(type)] as? Own ?? Own() }
+        set { panels[PanelID(type)] = newValue }
+    }
+
+    /// The newest state of the monitor, also while the screen shows an earlier one.
+    var liveMonitor: MonitorState { past.present ?? monitor }
+
+    /// The list of the open panel.
+    var list: ObjectList {
+        get { self[panel] }
+        set { self[panel] = newValue }
+    }
+
+    /// The list of queues, which other panels use too.
+    var queues: ObjectList {
+        get { self[.queues] }
+        set { self[.queues] = newValue }
+    }
+
+    /// The object that actions of the open panel are about.
+    var targetObject: ObjectRef? { panel.type.target(self) }
+
+    /// The selected or open row of a list or of the overview's box that has the focus, or the subject of a problem.
+    var targetInRows: ObjectRef? { panel == .overview || panel == .diagnosis ? targetObject : list.target }
+
+    /// Whether the broker runs in this process, so that quitting ends it.
+    var isEmbedded: Bool { settings.isEmbedded || monitor.capabilities?.isEmbedded == true }
+
+    mutating func nextTicket() -> Ticket {
+        lastTicket += 1
+        return Ticket(number: lastTicket)
+    }
+}

@@ -1,0 +1,39 @@
+import WarrenConfig
+import WarrenMonitor
+
+/// Something that the pure part of the console requests and the runner does.
+indirect enum Effect: Hashable, Sendable {
+    /// Send this command to the monitor.
+    case monitor(MonitorCommand)
+    /// Read the object of a change again, for the confirmation; answer with ``ConsoleEvent/reread(_:_:)``.
+    case reread(Ticket, Mutation)
+    /// Log the change, make it, and log its result; answer with ``ConsoleEvent/performed(_:_:)``.
+    case perform(Mutation)
+    /// Ask the broker whether a change without a result was made; answer with ``ConsoleEvent/verified(_:isDone:)``.
+    case verify(Mutation)
+    /// End a long change cleanly; it answers with ``ConsoleEvent/performed(_:_:)``.
+    case stop(Mutation.Job)
+    /// Begin the work that a panel asks for; answer with ``ConsoleEvent/news(_:)``.
+    case request(AnyRequest)
+    /// Copy this text to the terminal's clipboard; answer with ``ConsoleEvent/done(_:)`` or
+    /// ``ConsoleEvent/trouble(_:)``.
+    case copy(String)
+    /// Give the terminal to the user's editor with this text; answer with ``ConsoleEvent/edited(_:)``.
+    case edit([UInt8], isJSON: Bool)
+    /// Write this table to a new file in the working directory; answer in the same way.
+    case export(TableExport)
+    /// The same for the past that the console remembers.
+    case save(SavePast)
+    /// Open this context and wait until it answers; answer with ``ConsoleEvent/contextOpened(_:_:)``.
+    case openContext(Ticket, String, Login?)
+    /// Put the state of this open context on the screen.
+    case showContext(String)
+    /// Tell of problems: ring the bell, or run the user's command.
+    case notify(Notice)
+    /// Draw every cell again.
+    case redraw
+    /// Restore the terminal and stop until the shell continues the process.
+    case suspend
+    /// End the console.
+    case quit
+}

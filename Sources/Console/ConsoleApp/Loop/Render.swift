@@ -1,0 +1,53 @@
+package import WarrenTerminal
+
+extension ConsoleState {
+    /// Draws this state at a size. Pure: the same state gives the same frame.
+    package func render(_ size: Size) -> Frame {
+        var canvas = Canvas(size, theme: theme)
+        let smallest = ChromeLayout.smallest
+        guard !smallest.isLarger(than: size) else {
+            canvas.put("terminal too small", .warning, column: 0, row: 0)
+            canvas.put("needs \(smallest.columns)×\(smallest.rows)", .text, column: 0, row: 1)
+            return canvas.frame
+        }
+        draw(panel, in: panelArea(on: size), &canvas)
+        // Drawn after the panel, because on a low screen a long status message covers the end of the panel.
+        Chrome.draw(self, &canvas)
+        dialog?.draw(self, &canvas)
+        return canvas.frame
+    }
+
+    /// The area of the open panel. It ends above the footnotes, so that its boxes stay whole. A low screen has no rows to
+    /// give, except to the welcome, which is the first thing that a user sees.
+    func panelArea(on size: Size) -> Rect {
+        let layout = ChromeLayout(size)
+        guard layout.activity != nil || (status != nil && status == settings.welcome?.status(self)) else {
+            return layout.panel
+        }
+        let rows = footnotes(on: size).reduce(0) { $0 + $1.rowCount(on: size) }
+        return layout.panel.top(layout.panel.rows + 1 - max(1, rows))
+    }
+
+    /// Draws any panel into any area. The panel sees a state in which it is the open one, and has that size.
+    func draw(_ panel: PanelID, in area: Rect, _ canvas: inout Canvas) {
+        guard area.rows > 0 else { return }
+        var seen = self
+        seen.panelSize = area.size
+        if panel != self.panel {
+            (seen.panel, seen.dialog) = (panel, nil)
+            seen.updateList(of: panel)
+        }
+        canvas.draw(in: area) { panel.type.draw(seen, &$0) }
+    }
+
+    /// Whether the screen is too small for anything but that message.
+    var isTooSmall: Bool { ChromeLayout.smallest.isLarger(than: size) }
+
+    /// Draws this state at the terminal's current size.
+    package func render() -> Frame { render(size) }
+}
+
+extension Size {
+    /// Whether it has more columns or more rows.
+    fileprivate func isLarger(than other: Size) -> Bool { columns > other.columns || rows > other.rows }
+}

@@ -1,0 +1,74 @@
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPattern
+import WarrenTerminal
+
+/// Tells the monitor what the screen shows, so that it requests no more than that.
+struct ScreenFollower: Sendable {
+    private var dialogResources: Set<Resource> = []
+    private var detail: DetailTarget?
+    private var focus = Focus()
+
+    /// The commands for all that has changed since the last call.
+    mutating func follow(_ state: ConsoleState) -> [MonitorCommand] {
+        var commands: [MonitorCommand] = []
+        let wanted = state.dialog?.resources ?? []
+        if wanted != dialogResources, !wanted.symmetricDifference(dialogResources).isSubset(of: state.panel.resources) {
+            commands.append(.show(state.panel.resources.union(wanted)))
+        }
+        let detailed = state.isSelectionResting ? state.panel.type.detailed(state) : nil
+        let opened = detailed.flatMap { state.panel.type.request($0, state) }
+        if opened != detail { commands.append(.open(opened)) }
+        // A changed filter is sent at once; changed rows and charts when the selection rests.
+        var shown = focus
+        shown.filter = state.monitor.hasManyQueues ? queueFilter(state) : nil
+        if state.past.shownTime == nil, state.isSelectionResting {
+            shown.rows = state.monitor.counted == nil ? [] : state.queuesOnScreen
+            shown.chart = state.monitor.capabilities?.keepsHistory == true ? state.openChart : nil
+        }
+        if shown != focus { commands.append(.focus(shown)) }
+        (dialogResources, detail, focus) = (wanted, opened, shown)
+        return commands
+    }
+
+    /// The filter of the queues, also while it is typed; nil in other panels, which show totals of all queues.
+    private func queueFilter(_ state: ConsoleState) -> QueueFilter? {
+        guard state.panel == .queues else { return nil }
+        // A filter that only the broker's own page can answer waits for Enter: that page is expensive.
+        if let field = state.typedFilter {
+            guard state.list.filterError == nil, field.text !== focus.filter?.text else { return focus.filter }
+            guard let typed = QueueFilter(field.text) else { return nil }
+            return state.monitor.counted?.canApply(typed) == true ? typed : focus.filter
+        }
+        return state.list.filter == focus.filter?.text ?? "" ? focus.filter : QueueFilter(state.list.filter)
+    }
+}
+
+extension ConsoleState {
+    /// The queues whose rows are on the screen.
+    var queuesOnScreen: [QueueID] {
+        if panel == .queues, let opened = list.opened { return [opened.id] }
+        if panel == .overview { return OverviewPanel.queuesToRead(self) }
+        let height = panel == .queues ? listLayout.rowCount : 0
+        let top = panel == .queues ? queues.top(height: height) : 0
+        return queues.rows.dropFirst(top).prefix(height).map(\.ref.id)
+    }
+
+    /// The object whose charts are on the screen.
+    fileprivate var openChart: ChartSubject? {
+        if panel == .overview { return .overview }
+        // Small charts under a list fill from the polls: they are not worth a request for each selected row.
+        let hasPreview = panel == .queues && isTall
+        guard let ref = list.opened ?? (hasPreview ? list.selection : nil) else { return nil }
+        return ref.panel.type.charts(ref, monitor).first?.subject
+    }
+}
+
+extension QueueFilter {
+    /// The filter of a text; nil if every queue passes.
+    fileprivate init?(_ text: String) {
+        let filter = Filter<QueueInfo>(unchecked: text)
+        guard !filter.isEmpty else { return nil }
+        self.init(text, canJudge: { filter.canJudge($0) }, passes: { try filter.passes($0, budget: &$1) })
+    }
+}

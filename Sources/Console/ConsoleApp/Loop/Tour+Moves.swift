@@ -1,0 +1,135 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMessagesModel
+import WarrenMonitor
+import WarrenTerminal
+
+/// The way to the goal of a step, from any panel and any dialog.
+extension Tour.Step {
+    func goal(_ state: ConsoleState) -> String {
+        switch self {
+        case .declare: "declare a queue of your own"
+        case .purge: "\(Tour.full.name) piles up; purge it"
+        case .free: "pay-2 is stuck; close its connection"
+        case .sendBack: "send the dead letters back"
+        case .crash: "crash a node"
+        case .restart: "bring \(state.liveMonitor.deadNode?.prefix { $0 != "@" } ?? "the node") back"
+        }
+    }
+
+    /// What the user does next: "press 2".
+    func nextMove(_ state: ConsoleState) -> String {
+        func press(_ action: Action) -> String { "press \(state.keyName(of: action))" }
+        let action = isBrowsing(state) ? .moveMessages : self.action
+        if let dialog = state.dialog {
+            // The tour must not confirm a change of another object.
+            return state.lastAction == action && isAimed(state) ? move(in: dialog) : "press esc"
+        }
+        if state.past.shownTime != nil || state.monitor.isPaused { return press(.pause) }
+        if state.status?.outcome == .pending || state[QueuesPanel.self].move != nil { return "wait" }
+        if state.feed?.isActive == true, state.feed?.sendBack != nil { return "wait" }
+        if self == .restart, state.monitor.deadNode == nil { return "watch it catch up" }
+        if state.tour?.awaitsEffect(of: action, at: state.now) == true { return "wait" }
+        // Neither a move nor a purge gets the messages that the browser holds.
+        if let feed = state.feed, feed.isActive, feed.isQueue, state.panel != .messages,
+            isTarget(.queue(feed.order.target), state)
+        {
+            return press(.stopMove)
+        }
+        if isAimed(state), state.refusal(of: action) == nil { return press(action) }
+        if state.panel == .overview, let step = stepInBox(state) { return press(step) }
+        if state.keyScope != .panel(panel) { return press(.show(panel)) }
+        let list = state.list
+        if let row = list.rows.firstIndex(where: { isTarget($0.ref, state) }), !state.actsOnMarks {
+            return row == list.cursor ? "wait" : press(row > list.cursor ? .down : .up)
+        }
+        if state.actsOnMarks || !list.filter.isEmpty || list.problemsOnly { return press(.back) }
+        return state.pageRequest.vhost == nil ? "wait" : press(.allVhosts)
+    }
+
+    private var action: Action {
+        switch self {
+        case .declare: .declareQueue
+        case .purge: .purgeQueue
+        case .free: .closeConnection
+        case .sendBack: .move
+        case .crash: .faultMenu
+        case .restart: .restartNode
+        }
+    }
+
+    /// The panel that always offers the action.
+    private var panel: PanelID {
+        switch self {
+        case .declare, .purge, .sendBack: .queues
+        case .free: .consumers
+        case .crash, .restart: .failover
+        }
+    }
+
+    /// Whether the action would hit the right object now.
+    private func isAimed(_ state: ConsoleState) -> Bool {
+        if self == .declare || self == .crash || (self == .restart && state.panel == .failover) { return true }
+        return isBrowsing(state) || !state.actsOnMarks && state.targetObject.map { isTarget($0, state) } == true
+    }
+
+    /// Whether the browser shows the dead letters, which it can send back itself.
+    private func isBrowsing(_ state: ConsoleState) -> Bool {
+        guard self == .sendBack, state.panel == .messages, let feed = state.feed else { return false }
+        return feed.isActive && feed.isQueue && feed.order.target == Tour.deadLetters
+    }
+
+    /// The way to the target in the overview's focused box; nil if the box lacks the target, or it is selected.
+    private func stepInBox(_ state: ConsoleState) -> Action? {
+        let rows = OverviewPanel.focus(state).view(state).targets
+        guard let row = rows.firstIndex(where: { state.object(at: $0).map { isTarget($0, state) } == true }),
+            let selected = OverviewPanel.selection(state).flatMap(rows.firstIndex), row != selected
+        else { return nil }
+        return row > selected ? .down : .up
+    }
+
+    private func isTarget(_ ref: ObjectRef, _ state: ConsoleState) -> Bool {
+        switch self {
+        case .declare, .crash: false
+        case .purge: ref == .queue(Tour.full)
+        case .sendBack: ref == .queue(Tour.deadLetters)
+        case .restart: ref == state.monitor.deadNode.map { .node($0) }
+        case .free:
+            ref == .queue(Tour.stuck)
+                || state.monitor[.consumers].value?.items.first { $0.ref == ref }?.info.queue == Tour.stuck
+        }
+    }
+
+    /// The next move in a dialog that the step's action has opened.
+    private func move(in dialog: any Dialog) -> String {
+        switch dialog {
+        case let question as ConfirmDialog:
+            switch question.lookup {
+            case .pending: "wait"
+            case .known where question.takesYes: "press y"
+            case .known, .failed: "press esc"
+            }
+        case let menu as FaultMenu:
+            menu.choices.first { $0.fault == .node(menu.node.name, .crash) && $0.reason == nil }
+                .map { "press \($0.key.shortName)" } ?? "press esc"
+        case let form as Form: self == .sendBack ? Self.move(inMoveForm: form) : Self.move(inDeclareForm: form)
+        default: "press esc"
+        }
+    }
+
+    private static func move(inDeclareForm form: Form) -> String {
+        if form.focus == 0, form.fields[0].text.isEmpty { return "type a name" }
+        return form.focus == form.cancel ? "press tab" : form.problem == nil ? "press enter" : "press esc"
+    }
+
+    private static func move(inMoveForm form: Form) -> String {
+        if case .change(let mutation)? = try? form.make(form.fields),
+            (mutation.request as? MoveOrder ?? (mutation.request as? Mutation.Reading)?.order)?.target == .origin
+        {
+            return form.focus == form.cancel ? "press tab" : "press enter"
+        }
+        // With the right kind of target, another field is wrong: a new form is the shortest way.
+        guard form.fields[0].text.isEmpty, form.fields[1].text != "their origin" else { return "press esc" }
+        return form.focus == 1 ? "press space" : "press tab"
+    }
+}

@@ -1,0 +1,105 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMessagesModel
+import WarrenMonitor
+
+/// The guided tour of the demo: one line that names a goal and the next key.
+///
+/// A step is done when the broker has done it, in any order and by any keys.
+struct Tour: Sendable {
+    enum Step: CaseIterable, Sendable { case declare, purge, free, sendBack, crash, restart }
+
+    /// The queues of the demo's shop that the user repairs.
+    static let full = QueueID(vhost: "/", name: "invoices")
+    static let stuck = QueueID(vhost: "/", name: "payments")
+    static let deadLetters = QueueID(vhost: "/", name: "orders.eu.dlq")
+
+    /// How long the effect of a change may take to show: a consumer reconnects, and the monitor polls.
+    private static let effectTime: Duration = .seconds(4)
+
+    private var done: Set<Step> = []
+    private var lastChange: (action: Action?, at: Duration)?
+
+    /// The steps that are possible: a read-only console changes nothing, and a broker of one node cannot lose one.
+    static func steps(_ state: ConsoleState) -> [Step] {
+        guard !state.settings.isReadOnly else { return [] }
+        return Step.allCases.filter { ($0 != .crash && $0 != .restart) || state.liveMonitor.canLoseNode }
+    }
+
+    /// The step to do now; nil at the end. A node that is down comes first, because its queues cannot be repaired.
+    func step(_ state: ConsoleState) -> Step? {
+        let open = Self.steps(state).filter { !done.contains($0) }
+        return open.contains(.restart) && done.contains(.crash) ? .restart : open.first
+    }
+
+    /// Takes note of a change that the broker has made.
+    mutating func see(_ mutation: Mutation, _ result: MutationResult, by action: Action?, at now: Duration) {
+        lastChange = (action, now)
+        if mutation.creates?.panel == .queues { done.insert(.declare) }
+        switch result {
+        case .removed where mutation.target == Self.full: done.insert(.purge)
+        case .moved where mutation.target == Self.full && mutation.words.verb == "purge": done.insert(.purge)
+        case .moved(let tally, let order)
+        where order.from == Self.deadLetters && order.target == .origin && tally.moved > 0:
+            done.insert(.sendBack)
+        default: break
+        }
+    }
+
+    /// Whether an action has made a change that may not show on the screen yet.
+    func awaitsEffect(of action: Action, at now: Duration) -> Bool {
+        lastChange.map { $0.action == action && now - $0.at < Self.effectTime } ?? false
+    }
+
+    /// Takes note of the broker's state.
+    mutating func see(_ state: ConsoleState) {
+        let monitor = state.liveMonitor
+        if monitor.deadNode != nil {
+            done.insert(.crash)
+            done.remove(.restart)
+        } else if done.contains(.crash), monitor.hasAllNodes {
+            done.insert(.restart)
+        }
+        guard let page = monitor.queues.value else { return }
+        func queue(_ id: QueueID) -> QueueInfo? { page.items.first { $0.id == id } }
+        if queue(Self.stuck)?.messageStats?.ack?.value ?? 0 > 0 { done.insert(.free) }
+        // The user has purged or deleted the dead letters, so none can be sent back.
+        let isGone = queue(Self.deadLetters).map { $0.messages == 0 } ?? (page.items.count == page.totalCount)
+        if isGone, step(state) == .sendBack { done.insert(.sendBack) }
+    }
+
+    /// The text on the screen. It fits one line of 80 columns.
+    func line(_ state: ConsoleState) -> String {
+        let steps = Self.steps(state)
+        guard let step = step(state), let place = steps.firstIndex(of: step) else {
+            let keys = "\(state.keyName(of: .show(.overview))) shows the overview, \(state.keyName(of: .help)) the keys"
+            return (steps.isEmpty ? "No tour in a read-only console. " : "Tour done. ") + keys
+        }
+        return "Tour \(place + 1)/\(steps.count): \(step.goal(state)): \(step.nextMove(state))"
+    }
+}
+
+extension MonitorState {
+    fileprivate var canLoseNode: Bool { injectsFaults && cluster.nodes.count > 1 }
+
+    /// The faults are unknown for a moment after the monitor has turned to another node.
+    fileprivate var hasAllNodes: Bool { faults.value != nil && cluster.nodes.allSatisfy(\.isServing) }
+
+    /// A node that is down or paused. A node that is unreachable for a moment does not concern the tour.
+    var deadNode: String? { cluster.nodes.first { [.crashed, .paused, .down].contains($0.state) }?.name }
+}
+
+extension ConsoleState {
+    /// How long a status message stands above the tour's line.
+    private static let statusTime: Duration = .seconds(5)
+
+    /// The status message while it is on the screen. With a tour it takes a line from the panel, so it disappears after
+    /// a while.
+    var shownStatus: StatusMessage? {
+        // The border of a list has room only for the beginning of this error.
+        if typedFilter != nil, let error = list.filterError { return StatusMessage(outcome: .failed, text: error) }
+
+        let isOver = tour != nil && status?.outcome != .pending && now - statusAt >= Self.statusTime
+        return isOver ? nil : status
+    }
+}

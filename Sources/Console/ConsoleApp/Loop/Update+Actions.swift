@@ -1,0 +1,160 @@
+import WarrenDrillModel
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
+
+extension ConsoleState {
+    /// The refresh intervals to choose from, seconds.
+    private static let intervals: [Duration] = [1, 2, 5, 10, 30].map(Duration.seconds)
+
+    /// Performs an action while no dialog is open. If it is not possible here and now, the status message says why.
+    mutating func perform(_ action: Action) -> [Effect] {
+        if let reason = refusal(of: action) {
+            status = .note("\(action.label): \(reason)")
+            return []
+        }
+        lastAction = action == .redraw ? lastAction : action.standIn(self) ?? action
+        return panel.type.perform(action, &self) ?? (action.standIn(self) ?? action).run(&self)
+    }
+
+    /// The selected or open object if it is of a kind, such as `ObjectRef.exchange`.
+    func target(as kind: (ObjectID) -> ObjectRef) -> ObjectID? {
+        targetInRows.flatMap { $0 == kind($0.id) ? $0.id : nil }
+    }
+
+    /// Runs an action on an object, and keeps its row selected. Without an object, the status message says so.
+    mutating func act<Object>(on object: Object?, _ body: (inout ConsoleState, Object) -> [Effect]) -> [Effect] {
+        guard let object else { return refuse("This action does not work on the selected row.") }
+        list.keepSelection()
+        return body(&self, object)
+    }
+
+    mutating func show(_ panel: PanelID, by step: Trail.Step = .direct) -> [Effect] {
+        trail.record(step, from: self.panel, to: panel)
+        let before = wantedQueues
+        self.panel = panel
+        // Show what arrived while another panel was open.
+        updateRows()
+        return [.monitor(.show(panel.resources))] + (wantedQueues == before ? [] : [.monitor(.list(wantedQueues))])
+    }
+
+    /// The page of queues to request. The filter applies only in the queues panel: other panels show totals of all
+    /// queues.
+    private var wantedQueues: QueuePageRequest {
+        var request = pageRequest
+        if panel.listing?.arranger.sendsFilter != true, !request.nameFilter.isEmpty {
+            (request.nameFilter, request.page) = ("", 1)
+        }
+        return request
+    }
+
+    /// Holds the selected row at its line, or lets it move with the others.
+    mutating func toggleFollowing() {
+        list.keepSelection()
+        list.window.keepsRowInPlace.toggle()
+        status = .note(
+            list.window.keepsRowInPlace ? "the selected row stays in place" : "the selected row moves with the others")
+    }
+
+    /// The vhosts that are known.
+    var vhosts: [String] {
+        let listed = monitor.queues.value?.items.map(\.vhost) ?? []
+        let all = monitor.vhosts.value?.map(\.name) ?? listed
+        return (all + [pageRequest.vhost].compactMap { $0 }).distinctNames
+    }
+
+    /// Lists the objects of a vhost, or of all vhosts. The old vhost's rows disappear and its open object is closed at
+    /// once, so that no action can hit the old vhost under the name of the new one.
+    mutating func pick(vhost: String?) -> [Effect] {
+        guard vhost !== pageRequest.vhost else { return [] }
+        _ = leavePast()
+        pageRequest.vhost = vhost
+        pageRequest.page = 1
+        for panel in PanelID.all where panel.type.isPerVhost { self[panel].opened = nil }
+        trail.record(.direct, from: panel, to: panel)
+        monitor.forgetLists()
+        updateRows()
+        if status?.outcome == .failed { status = nil }
+        return [.monitor(.list(wantedQueues))]
+    }
+
+    /// Opens the dialog that confirms a change, and reads the object of the change again.
+    mutating func confirm(_ mutation: Mutation) -> [Effect] {
+        let ticket = nextTicket()
+        dialog = ConfirmDialog(mutation, at: now, ticket: ticket)
+        return [.reread(ticket, mutation)]
+    }
+
+    /// Sends a change that the user has confirmed.
+    mutating func send(_ mutation: Mutation) -> [Effect] {
+        closeDialog()
+        // Check again before sending: the lock may have closed, or nodes may have gone, while the dialog was open.
+        if !mutation.onlyReads, let refusal = gate.refusal(at: now) ?? lastAction.flatMap(majorityRefusal) {
+            status = .note("\(mutation.words.verb): \(refusal)")
+            return []
+        }
+        if unknownResults.contains(where: { $0.mutation == mutation }) {
+            status = .note(
+                "\(mutation.words.verb): the same change was sent, and its result is unknown")
+            return []
+        }
+        if let refusal = mutation.refusal(self) {
+            status = .note(refusal)
+            return []
+        }
+        status = .pending(mutation)
+        return mutation.willStart(&self) + [.perform(mutation)]
+    }
+
+    mutating func nextInterval() -> Effect {
+        let next = Self.intervals.first { $0 > monitor.interval } ?? Self.intervals[0]
+        status = .note("refresh every \(Figures.age(next)); remote lists at most every 5 s")
+        return .monitor(.setInterval(next))
+    }
+
+    mutating func nextTheme() {
+        guard let next = settings.themes.theme(after: theme.name) else { return }
+        choose(next)
+        status = .note("theme \(next.name)")
+    }
+
+    // MARK: Leaving
+
+    /// What is lost when this process ends; `nil` if nothing is.
+    var lossOnQuit: String? {
+        guard isEmbedded else { return others.lossOnQuit }
+        let monitor = liveMonitor
+        let connections = monitor.overview.value?.objectTotals.connections ?? 0
+        let messages = monitor.overview.value?.queueTotals.messages?.value ?? 0
+        guard connections > 0 || messages > 0 else {
+            return monitor.isPaused || monitor.overview.isStale
+                ? "The broker runs in this process; the data is old, so clients may be connected." : nil
+        }
+        let clients = connections == 1 ? "1 connection is" : "\(Figures.exact(connections)) connections are"
+        let held = messages == 1 ? "1 message is" : "\(Figures.exact(messages)) messages are"
+        return "The broker runs in this process: \(clients) open and \(held) queued."
+    }
+
+    /// Leaves a remote broker at once. A broker in this process ends or stops with the console, so the user is asked
+    /// first.
+    mutating func leave(_ way: LeaveQuestion.Way) -> [Effect] {
+        // A process that is stopped would keep the messages from their consumers, and then lose its connection.
+        if way == .suspend, feed?.isHolding == true {
+            status = .note("the held messages go back first; \(keyName(of: .suspend)) then suspends")
+            return stopReading()
+        }
+        if way == .suspend, lossOnQuit == nil { return [.suspend] }
+        if way == .quit, !isEmbedded, !others.hasEmbedded { return [.quit] }
+        dialog = LeaveQuestion(way: way, openedAt: now)
+        return []
+    }
+
+    /// Ends the console's own work: no further change of several is sent. Returns the name of the probe that still
+    /// runs; nil if none does.
+    mutating func end() -> QueueID? {
+        stopBulk()
+        // The screen may show the past, before the probe was started.
+        let probe = liveMonitor.probe
+        return probe?.hasEnded == false ? probe?.name : nil
+    }
+}

@@ -1,0 +1,64 @@
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
+
+/// Sorting and filtering a list.
+extension ConsoleState {
+    /// The places of the open list's parts. While a filter is typed, the list keeps the height of all loaded rows.
+    var listLayout: ListLayout {
+        let loaded = typedFilter == nil || list.rows.isEmpty ? nil : panel.listing?.scope(self)?.loaded
+        return ListLayout(panelSize, count: loaded ?? list.rows.count)
+    }
+
+    /// The table that draws the rows of a list.
+    func table(of list: ObjectList) -> Table<ObjectRow> {
+        var table = Table(list.panel.listing?.columns ?? [], longestCells: list.longestCells)
+        (table.firstColumn, table.showsAllColumns) = (list.firstColumn, showsAllColumns)
+        (table.chosen, table.shorten) = (chosenColumns(of: list.panel), nodeNames.fit)
+        if let order = list.order, let column = list.panel.listing?.sortKeys[order.key].column {
+            table.sort = TableWidget.Sort(column: column, isDescending: order.isDescending)
+        }
+        return table
+    }
+
+    /// The columns of the open list on the screen.
+    var tableLayout: TableWidget.Layout { table(of: list).layout(width: listLayout.table.columns) }
+
+    /// The order that the user has chosen for the open list.
+    var wantedOrder: ListOrder? { panel.listing?.arranger.wantedOrder(self) }
+
+    /// The column of that order; nil if no column shows its key.
+    var sortColumn: Int? { wantedOrder.flatMap { panel.listing?.sortKeys[$0.key].column } }
+
+    /// Sorts by the next column at the left or at the right.
+    mutating func sort(towards step: Int) -> [Effect] {
+        let shown = tableLayout.places.map(\.index).filter { sortKey(of: $0) != nil }
+        guard !shown.isEmpty else { return [] }
+        let place = sortColumn.flatMap(shown.firstIndex(of:)) ?? (step > 0 ? -1 : 0)
+        return sort(byColumn: shown[(place + step + shown.count) % shown.count])
+    }
+
+    /// Sorts by a column if the list can be sorted by it.
+    mutating func sort(byColumn column: Int) -> [Effect] { sortKey(of: column).map { sort(byKey: $0) } ?? [] }
+
+    private func sortKey(of column: Int) -> Int? { panel.listing?.sortKeys.firstIndex { $0.column == column } }
+
+    /// Sorts by a key, or reverses the order if it is the current key. Numbers begin with the largest, texts in
+    /// alphabetical order.
+    mutating func sort(byKey key: Int) -> [Effect] {
+        guard let listing = panel.listing else { return [] }
+        let isNumber = listing.sortKeys[key].column.map { listing.columns[$0].alignsRight } ?? false
+        let isDescending = wantedOrder.flatMap { $0.key == key ? !$0.isDescending : nil } ?? isNumber
+        preferences.orders[panel.name] = Preferences.Order(by: listing.sortKeys[key].title, descending: isDescending)
+        return listing.arranger.setOrder(ListOrder(key: key, isDescending: isDescending), of: panel, &self)
+    }
+
+    mutating func invertSort() -> [Effect] { wantedOrder.map { sort(byKey: $0.key) } ?? [] }
+
+    /// Applies a filter to the open list.
+    mutating func setFilter(_ text: String) -> [Effect] {
+        list.filter = text.allSatisfy(\.isWhitespace) ? "" : text
+        updateList(of: panel)
+        return panel.listing?.arranger.filterChanged(&self) ?? []
+    }
+}

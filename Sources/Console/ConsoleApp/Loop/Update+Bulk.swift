@@ -1,0 +1,136 @@
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
+
+/// Several changes at once: those of all marked rows, and the steps of an undo.
+extension ConsoleState {
+
+    /// Whether actions apply to the marked rows instead of the selected one.
+    var actsOnMarks: Bool { list.opened == nil && !list.marks.isEmpty }
+
+    /// The rows of the open list that are marked.
+    var markedRows: [ObjectRow] { list.rows.filter { list.marks.contains($0.ref) } }
+
+    /// Opens the question before several changes. While others run it is refused: a second run would replace the first.
+    mutating func ask(_ question: BulkDialog) {
+        guard let run = bulkRun else {
+            dialog = question
+            return
+        }
+        let stop = hasWaitingBulk ? "; \(keyName(of: .back)) stops it" : ""
+        status = .note(
+            "\(question.button.lowercased()): wait, \(run.verb) is still at \(run.done) of \(run.total)\(stop)")
+    }
+
+    /// Reads what the open question needs to know, once for each state of its switch.
+    mutating func settleBulkDialog() -> [Effect] {
+        guard var question = dialog as? BulkDialog, question.ticket == nil, let read = question.variant.read,
+            var all = question.mutations.first
+        else { return [] }
+        let ticket = nextTicket()
+        (question.ticket, all.readBlastRadius) = (ticket, read)
+        dialog = question
+        return [.reread(ticket, all)]
+    }
+
+    /// Asks before the last change that can be undone is undone.
+    mutating func askUndo() -> [Effect] {
+        act(on: undoable.last) { state, undo in
+            if let refusal = undo.refusal ?? undo.steps.compactMap({ $0.refusal(state) }).first {
+                state.status = .note("undo: \(refusal)")
+            } else {
+                var steps = BulkDialog.Variant(mutations: undo.steps) { _ in undo.sentences }
+                if undo.steps.last?.job != nil { steps.read = undo.readWarnings }
+                state.ask(BulkDialog(undo.question, button: undo.button, steps, undo: undo, at: state.now))
+            }
+            return []
+        }
+    }
+
+    /// Begins the changes that the user has confirmed.
+    fileprivate mutating func start(_ bulk: BulkDialog) -> [Effect] {
+        let verb = bulk.button.lowercased()
+        if let refusal = gate.refusal(at: now) ?? lastAction.flatMap(majorityRefusal) {
+            status = .note("\(bulk.button): \(refusal)")
+            return []
+        }
+        if let refusal = bulk.mutations.lazy.compactMap({ [self] in $0.refusal(self) }).first {
+            status = .note(refusal)
+            return []
+        }
+        guard !bulk.isOutdated(at: now) else {
+            status = .note("\(verb): nothing was sent: the counts were over a minute old. Try again.")
+            return [.monitor(.refresh)]
+        }
+        list.clearMarks()
+        // Otherwise the undo key would now bring back something older, as if it were the last change.
+        if bulk.keepsCopies { undoable = [] }
+        bulkRun = BulkRun(bulk.mutations, verb: verb, undo: bulk.undo)
+        return nextOfBulk()
+    }
+
+    /// Sends the next change. Only one is in flight, so that the user can stop and the broker is not flooded.
+    mutating func nextOfBulk() -> [Effect] {
+        guard let next = bulkRun?.waiting.popFirst() else {
+            if let status = bulkRun?.status { self.status = status }
+            bulkRun = nil
+            return [.monitor(.refresh)]
+        }
+        bulkRun?.sent = next
+        if let status = bulkRun?.status { self.status = status }
+        return next.willStart(&self) + [.perform(next)]
+    }
+
+    /// Whether several changes run and some are not sent yet, so that the run can be stopped.
+    var hasWaitingBulk: Bool { bulkRun?.waiting.isEmpty == false }
+
+    /// Stops after the change that is in flight.
+    mutating func stopBulk(because reason: String? = nil) {
+        bulkRun?.stop(because: reason)
+        if let status = bulkRun?.status { self.status = status }
+    }
+
+    /// Stops purges and deletions if the console has not run for long: the computer slept, or the user suspended the
+    /// console. The queues that are left may have filled since.
+    mutating func stopBulk(afterPause pause: Duration) {
+        // An undo destroys nothing, and a queue without its bindings would get no messages: let it finish.
+        guard pause > BlastRadius.maxAge, hasWaitingBulk, bulkRun?.undo == nil else { return }
+        stopBulk(because: "the console was suspended for \(Figures.age(pause))")
+    }
+}
+
+extension BulkDialog: Dialog {
+    var hints: [KeyHint] {
+        [("esc", "cancel"), ("tab", "next"), ("enter", "choose")] + (takesYes ? [("y", "confirm")] : [])
+    }
+    var preparesChange: Bool { true }
+
+    func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
+        var next = self
+        let outcome = next.press(key, at: state.now)
+        if outcome == .stays { state.dialog = next } else { state.closeDialog() }
+        return outcome == .confirmed ? state.start(next) : []
+    }
+
+    func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
+        let width = canvas.dialogWidth
+        var lines = phrases(at: state.now).flatMap { DialogLine.wrap($0.text, $0.role, width) }
+        let objectLines = objects.flatMap { DialogLine.wrap($0, .dim, width) }
+        lines += objectLines
+        if let typingReason {
+            // Above the objects, where a long list cannot push it off the screen.
+            let text = "\(typingReason): type \(mutations.count), the number of queues, to confirm."
+            lines.insert(
+                contentsOf: DialogLine.wrap(text, .warning, width, limit: 3), at: lines.count - objectLines.count)
+            lines += [.empty, .field("number", field, isFocused: focus == .field)]
+        }
+        if alternative != nil {
+            lines += [.empty, .choice(DialogLine.check(keepsCopies), QueueCopy.label, isFocused: focus == .option)]
+        }
+        let buttons = DialogLine.buttons([
+            ("Cancel", isFocused: focus == .cancel, isEnabled: true),
+            (button, isFocused: focus == .confirm, isEnabled: canConfirm),
+        ])
+        canvas.putDialog(title, lines + [.empty, buttons], badge: state.contextBadge, page: state.dialogPage)
+    }
+}

@@ -1,0 +1,75 @@
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
+
+extension ConsoleState {
+    /// Opens a form. If the broker refused the form's last change after the user had closed it, the fields show that
+    /// change again, with the broker's reason.
+    mutating func open(_ form: Form) -> [Effect] {
+        var form = form
+        if let sent = sentForm, let reason = sent.form.refusal, form.sends(sent.mutation, with: sent.form.fields) {
+            form.fields = sent.form.fields
+            form = form.refused(reason, at: now)
+            sentForm = nil
+        }
+        dialog = form
+        return []
+    }
+
+    /// Sends the change of a filled form, after a question if it has side effects.
+    fileprivate mutating func submit(_ mutation: Mutation, of form: Form) -> [Effect] {
+        let effects = mutation.asksOnSideEffects && !hasPreviewed(mutation) ? confirm(mutation) : send(mutation)
+        // Without effects the console itself has refused, for example because its lock has closed.
+        sentForm = SentForm(form: form.refused(effects.isEmpty ? status?.text : nil, at: now), mutation: mutation)
+        return effects
+    }
+
+    /// The user has answered no to the question that followed a form. The form comes back with what was typed.
+    mutating func reopenForm(of mutation: Mutation) {
+        guard let sent = sentForm, sent.mutation == mutation else { return }
+        sentForm = nil
+        dialog = sent.form.refused(nil, at: now)
+    }
+
+    /// The change of a form has ended. Selects what it has created, or brings the form back with the reason of a
+    /// refusal.
+    mutating func finishForm(of mutation: Mutation, _ result: Result<MutationResult, EndpointError>) {
+        guard let sent = sentForm, sent.mutation == mutation else { return }
+        sentForm = nil
+        if case .success = result, sent.isAwaited, let ref = mutation.creates { self[ref.panel].awaited = ref }
+        // After a timeout the change may have been made: do not invite the user to send it twice.
+        guard case .failure(let error) = result, !error.isUnanswered, !error.leavesResultUnknown else { return }
+        let form = sent.form.refused(error.message, at: now)
+        if sent.isAwaited, dialog == nil {
+            dialog = form
+        } else {
+            sentForm = SentForm(form: form, mutation: mutation, isAwaited: false)
+        }
+    }
+}
+
+extension Form: Dialog {
+    var preparesChange: Bool { changesBroker }
+
+    func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
+        var next = self
+        switch next.press(key, state.monitor, at: state.now) {
+        case .stays: state.dialog = next
+        case .cancelled: state.closeDialog()
+        case .done(.change(let mutation)): return state.submit(mutation, of: next)
+        case .done(.step(let step)):
+            state.closeDialog()
+            return step(&state)
+        }
+        return []
+    }
+
+    func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
+        // A form grows with the screen, so that long arguments can be read.
+        let width = min(96, max(canvas.dialogWidth, canvas.size.columns * 3 / 5))
+        let lines = state.previewLines(of: self, width: width) + lines(state.monitor, width: width)
+        canvas.putDialog(
+            title, (usesAMQP ? state.amqpAddressLines : []) + lines, badge: changesBroker ? state.contextBadge : nil,
+            page: state.dialogPage)
+    }
+}

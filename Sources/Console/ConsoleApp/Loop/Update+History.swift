@@ -1,0 +1,73 @@
+import WarrenManagementModel
+import WarrenMonitor
+
+/// Going back and forward in time.
+extension ConsoleState {
+    /// The time on the screen: now, or that of an earlier state.
+    var viewedAt: Duration { playback?.position ?? past.shownTime ?? now }
+
+    /// Stores a new state of the monitor. If an earlier state is on the screen, it stays there.
+    mutating func receive(_ state: MonitorState) {
+        let (endpoint, before) = (liveMonitor.endpoint, monitor)
+        past.record(state)
+        if past.shownTime == nil {
+            monitor = state
+            // This state was requested before the vhost was changed: its lists belong to the old one.
+            if state.wantedQueues.vhost !== pageRequest.vhost { monitor.forgetLists() }
+        }
+        if state.endpoint != endpoint { cancelDialog(for: state.endpoint) }
+        updateRows(hasSameLists: monitor.hasSameLists(as: before))
+    }
+
+    /// Shows the state of an earlier or later refresh.
+    mutating func travel(_ step: Int) {
+        guard let state = past.step(step, from: monitor) else {
+            return status = .note(
+                step < 0 ? "No older data" : playback == nil ? "Already live" : "End of the recording")
+        }
+        stand(at: state)
+    }
+
+    /// Shows the state at a time, in seconds since 1970, or with `orLater` the next one. Returns whether there is one.
+    mutating func travel(to time: Double, orLater: Bool = false) -> Bool {
+        past.close()
+        let wanted = Duration(recorded: (time - monitor.wallClock) * 1_000)
+        guard let first = past.moments.first?.state.time, let last = past.moments.last?.state.time else { return false }
+        guard time >= monitor.wallClock, wanted >= first - .seconds(5), wanted <= last + .seconds(5) else {
+            let ends = [first, last].map { clock(monitor.wallClock + $0 / .seconds(1)) }
+            status = .note("There is data only from \(ends[0]) to \(ends[1]).")
+            return false
+        }
+        let later = orLater ? past.moments.firstIndex { $0.state.time >= wanted } : nil
+        stand(at: past.show(later ?? past.place(at: wanted), from: monitor))
+        return true
+    }
+
+    /// Shows the last state of this time of day, in seconds since midnight on the user's clock.
+    mutating func travel(toTimeOfDay seconds: Int) {
+        let offset = settings.utcOffset / .seconds(1)
+        let end = monitor.wallClock + (past.moments.last?.state.time ?? now) / .seconds(1) + offset + 5
+        _ = travel(to: ((end - Double(seconds)) / 86_400).rounded(.down) * 86_400 + Double(seconds) - offset)
+    }
+
+    private mutating func stand(at state: MonitorState) {
+        playback = playback.map { Playback(position: state.time, speed: $0.speed, isPlaying: false) }
+        let keys = "The key \(keyName(of: .past)) goes back and \(keyName(of: .future)) goes on; \(keyName(of: .pause))"
+        status = .note(
+            past.shownTime == nil ? "Live again" : keys + (playback == nil ? " returns to live data" : " plays"))
+        show(state)
+    }
+
+    /// Puts another time on the screen.
+    mutating func show(_ state: MonitorState) {
+        monitor = state
+        updateRows()
+    }
+
+    /// Returns to the present; the result tells whether an earlier state was on the screen.
+    mutating func leavePast() -> Bool {
+        guard let state = past.leave() else { return false }
+        stand(at: state)
+        return true
+    }
+}

@@ -1,0 +1,54 @@
+import WarrenTerminal
+
+extension ConsoleState {
+    /// Handles a key: in the open dialog, else by its action.
+    mutating func press(_ key: Key) -> [Effect] {
+        if isSecondInterrupt(key) { return [.quit] }
+        sentForm?.isAwaited = false
+        if let welcome = settings.welcome.take(), status == welcome.status(self) { status = nil }
+        if let opening { return press(key, while: opening) }
+        let action = action(for: key)
+        guard !isTooSmall else {
+            // The screen shows no panel, so only quit, suspend and redraw work.
+            if action == .quit, lossOnQuit == nil { return [.quit] }
+            guard let action, action == .suspend || action == .redraw else { return [] }
+            return perform(action)
+        }
+        guard let dialog else { return action.map { perform($0) } ?? [] }
+        if key == .pageDown || key == .pageUp, dialog is ConfirmDialog || dialog is BulkDialog || dialog is Form {
+            dialogPage += key == .pageDown ? 1 : -1
+            return []
+        }
+        // A key file may put the action that asks on `y`, and a key that is held down repeats.
+        if key == "y", dialog.takesYes, let action, (action.standIn(self) ?? action) == lastAction { return [] }
+        return action == .redraw ? perform(.redraw) : dialog.handle(key, &self)
+    }
+
+    /// Records a ctrl-c, and returns whether it follows another one. The second always quits.
+    private mutating func isSecondInterrupt(_ key: Key) -> Bool {
+        let isInterrupt = key == .control("c") && (dialog != nil || action(for: key) == .quit)
+        defer { interruptedAt = isInterrupt ? now : nil }
+        guard isInterrupt, let interruptedAt else { return false }
+        // While the question that the first ctrl-c opened is on the screen, there is no time limit for the second.
+        if dialog is LeaveQuestion { return true }
+        return now - interruptedAt <= Self.interruptTime
+    }
+
+    /// Within this time after a ctrl-c that closed something, the next ctrl-c counts as the second.
+    private static let interruptTime: Duration = .seconds(2)
+
+    /// Whether an input is a `y` that would confirm, but has arrived together with other keys. A terminal without
+    /// bracketed paste sends a pasted text so.
+    func isPastedYes(_ input: InputEvent, among inputs: [InputEvent]) -> Bool {
+        input == .key("y") && dialog?.takesYes == true && inputs.count { if case .key = $0 { true } else { false } } > 1
+    }
+
+    mutating func paste(_ text: String) {
+        guard var dialog else { return status = .note("Paste ignored. Press / to filter or : for a command first.") }
+        // In a field of one line, text after a line end was meant for a shell.
+        let takesLines = (dialog as? Form)?.focused?.takesLines == true
+        dialog.paste(takesLines ? text : String(text.prefix { !$0.isNewline }))
+        self.dialog = dialog
+        if !dialog.freezesRows { updateRows() }
+    }
+}

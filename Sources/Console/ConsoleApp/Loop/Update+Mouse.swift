@@ -1,0 +1,39 @@
+import WarrenManagementModel
+import WarrenTerminal
+
+extension ConsoleState {
+    /// Handles the mouse: the wheel moves, a click selects a row, opens a tab, sorts by a column or presses a key of the
+    /// footer. Dialogs ignore every other click, so that an accidental one cannot confirm anything.
+    mutating func use(_ mouse: MouseEvent) -> [Effect] {
+        if mouse.button == .left, mouse.row == ChromeLayout(size).footer, !isTooSmall {
+            return Footer(self, width: size.columns).key(at: mouse.column).map { press($0) } ?? []
+        }
+        guard dialog == nil, opening == nil else { return [] }
+        switch mouse.button {
+        case .wheelUp: return perform(.up)
+        case .wheelDown: return perform(.down)
+        case .left: return click(column: mouse.column, row: mouse.row)
+        case .middle, .right, .release: return []
+        }
+    }
+
+    private mutating func click(column: Int, row: Int) -> [Effect] {
+        let chrome = ChromeLayout(size)
+        if row == chrome.tabs {
+            let tab = Tab.all(self, width: size.columns).first { $0.columns.contains(column) }
+            return tab.map { perform($0.action) } ?? []
+        }
+        if let effects = panel.type.click(column: column, row: row - chrome.panel.row, &self) { return effects }
+        guard keyScope.isList else { return [] }
+        let layout = listLayout
+        // The heads are line 0.
+        let line = row - chrome.panel.row - layout.table.row
+        if line == 0 { return tableLayout.index(at: column - layout.table.column).map { sort(byColumn: $0) } ?? [] }
+        let index = list.top(height: layout.rowCount) + line - 1
+        guard line > 0, line <= layout.rowCount, list.rows.indices.contains(index) else { return [] }
+        let wasSelected = list.cursor == index
+        list.select(row: index)
+        selectedAt = now
+        return wasSelected ? perform(.open) : []
+    }
+}

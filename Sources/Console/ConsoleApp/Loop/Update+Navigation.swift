@@ -1,0 +1,83 @@
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
+
+/// Moving, opening, going back.
+extension ConsoleState {
+    /// The lines of the open detail in which the keys move.
+    var detailLines: [ObjectDetail.Line] { openDetail?.lines ?? [] }
+
+    mutating func move(_ step: Action.Step) -> [Effect] {
+        guard keyScope.isDetail else {
+            return moveInList(by: step.lines(height: listLayout.rowCount))
+        }
+        let height = panel.type.detailHeight(self)
+        list.detail.move(by: step.lines(height: height), in: detailLines, height: height)
+        return []
+    }
+
+    private mutating func moveInList(by step: Int) -> [Effect] {
+        let before = list.selection
+        let isAtEnd = step > 0 ? list.cursor >= list.rows.count - 1 : list.cursor == 0
+        if abs(step) == 1, isAtEnd, let effects = panel.listing?.arranger.turnPage(step, &self) { return effects }
+        list.move(by: step)
+        if list.selection != before { selectedAt = now }
+        return []
+    }
+
+    /// Goes to the next or the previous section of a detail.
+    mutating func turnPane(_ step: Int) {
+        if panel.type.paneStarts.count > 1 {
+            list.turnPane(step)
+        } else {
+            list.detail.turn(step, in: detailLines, height: panel.type.detailHeight(self))
+        }
+    }
+
+    mutating func scrollColumns(_ step: Int) {
+        if step > 0, tableLayout.dropped == 0 { return }
+        list.firstColumn = max(0, list.firstColumn + step)
+    }
+
+    // MARK: Opening and going back
+
+    /// Opens what is selected.
+    mutating func openSelected() -> [Effect] {
+        guard keyScope.isDetail else { return targetObject.map { open($0) } ?? [] }
+        guard let opens = list.detail.target(in: detailLines)?.opens else {
+            status = .note("Nothing to open on this line. ↑↓ select another.")
+            return []
+        }
+        return open(opens)
+    }
+
+    /// Opens an object in its own panel; going back leads here again.
+    mutating func open(_ ref: ObjectRef) -> [Effect] {
+        self[ref.panel].open(ref)
+        return ref.panel == panel ? [] : show(ref.panel, by: .intoObject)
+    }
+
+    /// Goes one step back: stops a bulk change, leaves the past, closes the open object, or clears marks or filters.
+    /// Never quits.
+    mutating func back() -> [Effect] {
+        if hasWaitingBulk {
+            stopBulk()
+        } else if leavePast() {
+        } else if keyScope.isDetail {
+            list.opened = nil
+            if let origin = trail.origin { return show(origin, by: .back) }
+        } else if !list.marks.isEmpty {
+            list.clearMarks()
+        } else if !list.filter.isEmpty {
+            return setFilter("")
+        } else if list.problemsOnly {
+            list.problemsOnly = false
+            updateRows()
+        } else if trail.origin == .overview {
+            return show(.overview, by: .back)
+        } else {
+            status = nil
+        }
+        return []
+    }
+}

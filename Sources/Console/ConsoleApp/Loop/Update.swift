@@ -1,0 +1,187 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMessagesModel
+import WarrenMonitor
+import WarrenTerminal
+
+extension ConsoleState {
+    /// How long the selection must rest before its detail is requested, so that moving through the list of a remote
+    /// broker does not request every queue on the way.
+    static let restTime: Duration = .milliseconds(250)
+    /// How often the ages on the screen are updated.
+    static let ageStep: Duration = .milliseconds(500)
+    /// What a key or a status message starts is over after this time.
+    private static let settlingTime: Duration = .seconds(6)
+
+    /// Applies an event at a time of the monitor's clock, and returns the effects for the runner.
+    mutating func update(_ event: ConsoleEvent, at now: Duration) -> [Effect] {
+        let pause = now - self.now
+        self.now = max(self.now, now)
+        stopBulk(afterPause: pause)
+        play(for: pause)
+        if event.isOfUser { inputAt = self.now }
+        var effects: [Effect] = []
+        switch event {
+        case .key(let key): effects += press(key)
+        case .paste(let text): paste(text)
+        case .mouse(let mouse): effects += use(mouse)
+        case .edited(.success(let body)): edited(body)
+        case .edited(.failure(let error)): status = StatusMessage(outcome: .failed, text: "edit: \(error.reason)")
+        case .suspendAsked: effects += leave(.suspend)
+        case .resize(let size):
+            self.size = size
+            if isTooSmall, dialog is ConfirmDialog { closeDialog() }
+        case .monitor(let monitor):
+            receive(monitor)
+        case .reread(let ticket, let result): effects += reread(ticket, result)
+        case .contextOpened(let ticket, .success): effects += opened(ticket, failure: nil)
+        case .contextOpened(let ticket, .failure(let error)): effects += opened(ticket, failure: error)
+        case .performed(let mutation, let result): effects += performed(mutation, result)
+        case .verified(let mutation, let isDone): effects += verified(mutation, isDone: isDone)
+        case .news(let apply): apply(&self)
+        case .interrupted(let moves): status = .interrupted(moves)
+        case .trouble(let text): status = StatusMessage(outcome: .failed, text: text)
+        case .done(let text): status = .note(text)
+        case .tick: break
+        }
+        effects += settle()
+        if var tour {
+            tour.see(self)
+            self.tour = tour
+        }
+        return effects
+    }
+
+    /// When the screen changes without an event: the runner sends a tick no later than then.
+    var nextTick: Duration {
+        let rested = (dialog is Form ? inputAt : selectedAt) + Self.restTime
+        if rested > now { return min(now + Self.ageStep, rested) }
+        guard isCalm, let sampledAt = freshness.sampledAt else { return now + Self.ageStep }
+        let old = max(now + Self.ageStep, sampledAt + Header.oldAge)
+        // A little more than a second, so that an answer in each second is the only reason to draw.
+        return showsSeconds ? min(old, now + .milliseconds(1_100)) : old
+    }
+
+    /// Whether the panel has an age in whole seconds.
+    private var showsSeconds: Bool {
+        monitor.counted != nil || list.opened != nil
+            || [.overview, .diagnosis].contains(panel)
+                && verdict.alarms.contains { now / .seconds(1) - $0.problem.begin < 100 }
+    }
+
+    /// Whether nothing waits for a time, so that the screen needs to change only with the answers.
+    private var isCalm: Bool {
+        let isIdle = now - max(inputAt, statusAt) > Self.settlingTime && dialog == nil && opening == nil
+        let isLive = monitor.status == .live && !monitor.isPaused && past.shownTime == nil && playback == nil
+        return isIdle && isLive && ![.messages, .contexts, .events].contains(panel)
+            && monitor.cluster.nodes.allSatisfy(\.isServing)
+            && !hasWork && gate.lock.openFor(at: now) == nil
+            && bell?.hasWaiting != true
+    }
+
+    /// Whether something runs or is being checked, also while another broker is on the screen.
+    var hasWork: Bool { !activities.isEmpty || !unknownResults.isEmpty }
+
+    /// Closes a dialog for a change after the endpoint has changed: the change was meant for the old one.
+    mutating func cancelDialog(for other: String) {
+        guard dialog?.preparesChange == true else { return }
+        closeDialog()
+        status = StatusMessage(outcome: .failed, text: "Nothing was sent: the console has switched to \(other).")
+    }
+
+    /// Brings the rows up to date with the monitor. With `hasSameLists`, only totals and nodes have changed.
+    mutating func updateRows(hasSameLists: Bool = false) {
+        if !hasSameLists {
+            updateProblems()
+            updateList(of: .queues)
+        }
+        if panel != .queues { updateList(of: panel) }
+        for panel in PanelID.all { panel.type.afterAnswer(&self) }
+        updateOverview(hasSameLists: hasSameLists)
+        if let detail = openDetail { list.detail.settle(detail.lines) }
+    }
+
+    /// The same for the rows of one panel alone.
+    mutating func updateList(of panel: PanelID, hasSameObjects: Bool = false) {
+        var list = self[panel]
+        list.update(
+            self, preview: panel == self.panel ? typedFilter?.text : nil, frozen: dialog?.freezesRows == true,
+            hasSameObjects: hasSameObjects)
+        self[panel] = list
+    }
+
+    /// Whether the selected object is worth a request of its own.
+    var isSelectionResting: Bool { list.opened != nil || now - selectedAt >= Self.restTime }
+
+    /// Work after every event.
+    private mutating func settle() -> [Effect] {
+        panelSize = panelArea(on: size).size
+        list.settleWindow(height: listLayout.rowCount)
+        let state = self
+        var effects = follower.follow(state).map(Effect.monitor)
+        for panel in PanelID.all { effects += panel.type.afterEvent(&self) }
+        effects += ringBell()
+        effects += checkUnknownResults() + settlePreview() + settleBulkDialog()
+        if var confirmation = dialog as? ConfirmDialog {
+            let ticket = nextTicket()
+            if confirmation.wantsReading(at: now, as: ticket) {
+                dialog = confirmation
+                effects.append(.reread(ticket, confirmation.mutation))
+            }
+        }
+        return effects
+    }
+
+    // MARK: Answers
+
+    private mutating func reread(_ ticket: Ticket, _ result: Result<BlastRadius, EndpointError>) -> [Effect] {
+        let result = result.map { radius in
+            var radius = radius
+            (radius.readAt, radius.statisticsInterval) = (now, monitor.capabilities?.statisticsInterval ?? .zero)
+            return radius
+        }
+        if formPreview?.ticket == ticket { formPreview?.lookup = .init(result) }
+        if var bulk = dialog as? BulkDialog, bulk.ticket == ticket {
+            bulk.lookup = .init(result)
+            dialog = bulk
+        }
+        guard var confirmation = dialog as? ConfirmDialog, confirmation.ticket == ticket else { return [] }
+        if confirmation.isNeedless(after: result) { return send(confirmation.mutation) }
+        confirmation.read(result)
+        dialog = confirmation
+        return []
+    }
+
+    private mutating func performed(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>) -> [Effect] {
+        watch(mutation, after: result)
+        log(mutation, result)
+        if case .success(let made) = result { tour?.see(mutation, made, by: lastAction, at: now) }
+        if bulkRun?.sent == mutation {
+            if mutation.job != nil { mutation.didEnd(&self, result) }
+            bulkRun?.record(result)
+            if let done = bulkRun?.completedUndo { undoable.removeAll(where: done.settles) }
+            return nextOfBulk()
+        }
+        status = .finished(mutation, result)
+        mutation.didEnd(&self, result)
+        finishForm(of: mutation, result)
+        guard case .success(let made) = result else { return [] }
+        if case .moved(let tally, _) = made { conclude(mutation.ended(with: tally)) } else { conclude(mutation) }
+        return [.monitor(.refresh)]
+    }
+
+    /// Follows a change that was made: closes what it has removed, and offers its undo.
+    mutating func conclude(_ mutation: Mutation) {
+        if let ref = mutation.removes { close(ref) }
+        if let undo = mutation.undo, !undo.steps.isEmpty {
+            undoable.append(undo)
+            let key = keyName(of: .undo)
+            status?.text += "; \(key) \(undo.hint)"
+        }
+    }
+
+    /// Closes the detail of an object that is gone.
+    private mutating func close(_ ref: ObjectRef) {
+        if self[ref.panel].opened == ref { self[ref.panel].opened = nil }
+    }
+}

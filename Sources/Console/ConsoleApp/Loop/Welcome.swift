@@ -1,0 +1,27 @@
+/// What a console on its own, empty broker says until the first key: the addresses, the login and the next step.
+package struct Welcome: Sendable {
+    private let addresses: [String]
+    private let login: String
+
+    /// - Parameters:
+    ///   - readyLine: The line of `warren serve`: `ready amqp=HOST:PORT[,…] http=…`.
+    ///   - user: The user of `--user`.
+    ///   - keepsUsers: Whether the broker has stored users, among which guest may have another password.
+    package init(readyLine: String, user: String?, keepsUsers: Bool) {
+        let schemes = ["amqp": "amqp", "amqp/ssl": "amqps", "http": "http", "https": "https"]
+        addresses = readyLine.split(separator: " ").compactMap { listener in
+            let parts = listener.split { $0 == "=" || $0 == "," }
+            guard parts.count > 1, let scheme = schemes[String(parts[0])] else { return nil }
+            return "\(scheme)://\(parts[1])" + (parts.count > 2 ? " (node 1 of \(parts.count - 1))" : "")
+        }
+        login = user ?? "guest, password guest" + (keepsUsers ? " unless changed" : "")
+    }
+
+    func status(_ state: ConsoleState) -> StatusMessage {
+        let declare = "\(state.keyName(of: .show(.queues))) then \(state.keyName(of: .declareQueue))"
+        return StatusMessage(
+            outcome: .accepted,
+            text: "Listening on \(addresses.joined(separator: ", ")). Log in as \(login). "
+                + "Next: \(declare) declares a queue. To see traffic, run warren demo.")
+    }
+}

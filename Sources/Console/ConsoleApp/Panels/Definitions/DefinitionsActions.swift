@@ -1,0 +1,220 @@
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
+
+extension Action {
+    static let exportDefinitions = Action(
+        name: "export-definitions", defaultKeys: ["d"], label: "export",
+        description: "export the definitions to a new file",
+        group: .console, needs: [.tag(.administrator)], footerRank: 4,
+        run: { state in state.open(.exportDefinitions(state)) })
+
+    static let compareWithFile = Action(
+        name: "diff-file", defaultKeys: ["f"], label: "file", description: "compare with a file, to import from it",
+        group: .view, needs: [.tag(.administrator)], footerRank: 3,
+        run: { state in state.open(.compareWithFile(state)) })
+
+    static let compareWithBroker = Action(
+        name: "diff-broker", defaultKeys: ["b"], label: "broker",
+        description: "compare with another broker, to import from it",
+        group: .view, needs: [.tag(.administrator)], footerRank: 3,
+        run: { state in state.open(.compareWithBroker(state)) })
+
+    static let importDefinitions = Action(
+        name: "import-definitions", defaultKeys: ["i"], label: "import",
+        description: "send all differences that are marked add or change",
+        group: .change, isDangerous: true, needs: [.tag(.administrator), .differences], footerRank: 2,
+        run: { state in
+            let isFiltered = !state.list.filter.isEmpty || state.list.problemsOnly
+            return state.act(on: state[DefinitionsPanel.self].comparison.value) {
+                $0.confirm(.importDefinitions($1, isFiltered: isFiltered))
+            }
+        })
+}
+
+extension Precondition {
+    fileprivate static let differences = Precondition { state in
+        guard let comparison = state[DefinitionsPanel.self].comparison.value else {
+            let (file, broker) = (state.keyName(of: .compareWithFile), state.keyName(of: .compareWithBroker))
+            return "compare first: \(file) with a file, \(broker) with another broker"
+        }
+        return comparison.sentCount == 0 ? "there is nothing to add or to change" : nil
+    }
+}
+
+extension ConsoleState {
+    /// Lists the differences that a comparison or an import has ended with.
+    fileprivate mutating func receive(comparison result: Result<MutationResult, EndpointError>) {
+        guard case .success(.compared(let found)) = result else { return }
+        self[DefinitionsPanel.self].comparison = Sample(value: found, sampledAt: now)
+        self[.definitions] = ObjectList(.definitions)
+        // The differences are in the order of their verdicts already.
+        self[.definitions].order = nil
+        updateRows()
+    }
+}
+
+extension Mutation {
+    /// Writes the definitions of the broker, or of one vhost, to a new file. The file holds hashes, so this is logged.
+    static func exportDefinitions(to path: String, vhost: String?) -> Mutation {
+        Mutation(
+            words: Words(verb: "export to", inProgress: "Exporting to", noun: "definitions", title: path),
+            target: ObjectID(vhost: vhost ?? "", name: path),
+            perform: { context throws(EndpointError) in
+                try await DefinitionsSource.read(context.endpoint, vhost: vhost).write(file: path)
+                return .accepted
+            },
+            onlyReads: true,
+            didEnd: { state, result in
+                if case .success = result {
+                    state.status?.text = "definitions written to \(path); only you can read it"
+                }
+            })
+    }
+
+    /// Compares the broker with what `read` finds. `name` must hold no password.
+    static func compare(
+        with name: String, vhost: String?, takesPasswords: Bool,
+        read: @escaping @Sendable (BrokerServices) async throws(EndpointError) -> DefinitionsSource
+    ) -> Mutation {
+        Mutation(
+            words: Words(verb: "compare with", inProgress: "Comparing with", noun: "definitions", title: name),
+            target: ObjectID(vhost: vhost ?? "", name: name),
+            perform: { context throws(EndpointError) in
+                let request = DefinitionsComparison.Request(
+                    source: try await read(context), vhost: vhost, takesPasswords: takesPasswords)
+                return .compared(try await request.compare(with: context.endpoint))
+            },
+            onlyReads: true,
+            didEnd: { state, result in
+                state.receive(comparison: result)
+                guard case .success(.compared(let found)) = result else { return }
+                let key = found.sentCount == 0 ? "" : "; \(state.keyName(of: .importDefinitions)) imports"
+                state.status?.text = "Compared, nothing was sent\(key)."
+            })
+    }
+
+    /// Sends the differences on the screen, unless the broker has changed since. Then it compares again.
+    static func importDefinitions(_ shown: DefinitionsComparison, isFiltered: Bool) -> Mutation {
+        let (request, sent) = (shown.request, shown.differences.filter(\.isSent))
+        let counts = Dictionary(grouping: sent, by: \.item.id.kind.noun).mapValues { JSONValue.integer($0.count) }
+        return Mutation(
+            words: Words(
+                verb: "import", inProgress: "Importing", noun: "definitions", title: "from \(request.source.name)"),
+            target: ObjectID(vhost: request.vhost ?? "", name: request.source.name), logged: counts,
+            readBlastRadius: { _ in
+                let sentences = shown.sentences(isFiltered: isFiltered)
+                return BlastRadius { _ in sentences }
+            },
+            perform: { context throws(EndpointError) in
+                let fresh = try await request.compare(with: context.endpoint)
+                guard fresh.differences.filter(\.isSent) == sent else {
+                    throw .notBegun("the import", reason: "the broker has changed since the comparison; compare again")
+                }
+                try await fresh.send(to: context.endpoint)
+                // The broker may refuse the login that has just changed, and that is no failure of the import.
+                return fresh.loginWarning == nil
+                    ? .compared(try await request.afterImport.compare(with: context.endpoint)) : .accepted
+            },
+            didEnd: { state, result in
+                state.receive(comparison: result)
+                switch result {
+                case .success(.compared(let found)):
+                    let text =
+                        "import: \(Figures.counted(sent.count, "definition")) sent; compared again: \(found.summary)"
+                    state.status = StatusMessage(outcome: found.sentCount == 0 ? .accepted : .failed, text: text)
+                case .failure(.notBegun): break
+                case .failure: state.status?.text += ". A part may be there: compare again."
+                case .success:
+                    state[DefinitionsPanel.self].comparison = Sample()
+                    state.updateRows()
+                }
+            })
+    }
+}
+
+extension DefinitionsComparison {
+    /// What an import does, for its confirmation.
+    fileprivate func sentences(isFiltered: Bool) -> [String] {
+        func kinds(_ verdict: Difference.Verdict, _ verb: String) -> String? {
+            let counts = Dictionary(grouping: differences.filter { $0.verdict == verdict }, by: \.item.id.kind)
+                .sorted { $0.key.rawValue < $1.key.rawValue }.map { "\($0.key.noun) \(Figures.exact($0.value.count))" }
+            return counts.isEmpty ? nil : "\(verb): \(counts.joined(separator: ", "))."
+        }
+        let addsVhost = differences.contains { $0.verdict == .added && $0.item.id.kind == .vhost }
+        return [
+            loginWarning,
+            isFiltered ? "The rows that the filter hides are sent too. To send less, compare one vhost." : nil,
+            kinds(.added, "Added"),
+            kinds(.changed, "Replaced"), messageWarning,
+            "No definition is deleted."
+                + (blockedCount == 0 ? "" : " Left out: \(Figures.exact(blockedCount)) marked cannot."),
+            addsVhost ? broker.user.map { "\($0.name) gets all permissions in the new vhosts." } : nil,
+        ].compactMap { $0 } + notes
+    }
+}
+
+extension Form {
+    fileprivate static func exportDefinitions(_ state: ConsoleState) -> Form {
+        Form(
+            "Export definitions", verb: "Export",
+            warning: "The file holds the hashes of passwords, and the passwords in URIs.",
+            fields: [.suggestion("file", "definitions.json").hint("a new file; none is overwritten"), scope(state)],
+            at: state.now
+        ) { fields throws(Problem) in
+            if fields[0].text.isEmpty { throw Problem(0, "a file is needed") }
+            return .exportDefinitions(to: fields[0].text, vhost: fields[1].filled)
+        }
+    }
+
+    fileprivate static func compareWithFile(_ state: ConsoleState) -> Form {
+        let file = Field.suggestion("file", "definitions.json").hint("JSON, as RabbitMQ, LavinMQ or Warren exports it")
+        return Form("Compare with a file", verb: "Compare", fields: [file, scope(state), passwords], at: state.now) {
+            fields throws(Problem) in
+            let path = fields[0].text
+            if path.isEmpty { throw Problem(0, "a file is needed") }
+            return .compare(with: path, vhost: fields[1].filled, takesPasswords: fields[2].isOn) {
+                _ throws(EndpointError) in try .read(file: path)
+            }
+        }
+    }
+
+    fileprivate static func compareWithBroker(_ state: ConsoleState) -> Form {
+        Form(
+            "Compare with another broker", verb: "Compare",
+            fields: [
+                .text("broker").completing(
+                    .fixed(state.settings.contexts.map(\.name).filter { $0 != state.contextName })
+                )
+                .hint("the name of a context, or a URL such as https://mq.example:15671"),
+                .text("user").hint("only for a URL; empty for guest"), .secret("password").hint("only for a URL"),
+                scope(state), passwords,
+            ], at: state.now
+        ) { fields throws(Problem) in
+            let other = OtherBroker(name: fields[0].text, user: fields[1].filled, password: fields[2].filled)
+            if other.name.isEmpty { throw Problem(0, "a context or a URL is needed") }
+            if other.name.contains("@") { throw Problem(0, "put the user and the password into their own fields") }
+            if !other.isURL, other.user ?? other.password != nil { throw Problem(1, "a context has its own login") }
+            if other.user != nil, other.password == nil { throw Problem(2, "the user's password is needed") }
+            return .compare(with: other.name.hidingPasswords, vhost: fields[3].filled, takesPasswords: fields[4].isOn) {
+                context throws(EndpointError) in
+                guard let read = context.otherBrokers else {
+                    throw .notBegun("the comparison", reason: "this console cannot reach other brokers")
+                }
+                return try await read(other)
+            }
+        }
+    }
+
+    private static func scope(_ state: ConsoleState) -> Field {
+        .vhost(state.pageRequest.vhost ?? "").hint("empty for the whole broker")
+    }
+
+    private static let passwords = Field.flag("passwords", false)
+        .hint("whether existing users get the source's passwords")
+}
+
+extension Form.Field {
+    /// Its text; nil if it is empty.
+    fileprivate var filled: String? { text.isEmpty ? nil : text }
+}

@@ -1,0 +1,253 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
+
+extension PanelID { static let events = PanelID(EventsPanel.self) }
+
+/// A change with its time.
+struct LoggedEvent: Hashable, Sendable, Codable {
+    enum Kind: String, Sendable, Codable { case node, leader, alarm, problem, action, console }
+    enum Level: String, Sendable, Codable { case critical, warning, good, plain }
+
+    /// Seconds since 1970.
+    var time: Double
+    var kind: Kind
+    var level: Level
+    var subject: String
+    var text: String
+}
+
+/// Every change with its clock time: nodes, leaders, alarms, problems and the user's own actions.
+struct EventsPanel: Panel {
+    static let title = PanelTitle(name: "events", tab: "Events", summary: "every change with its time")
+    static let isPerVhost = false
+    static let maxEvents = 1_000
+    /// Of the problems that begin or end at once, only so many are listed one by one.
+    private static let maxAtOnce = 20
+
+    static let listing: Listing? = Listing(
+        "event", eventColumns, firstOrder: ListOrder(key: 0, isDescending: true),
+        items: { Sample(value: $0[Self.self].numbered).page() }, ref: \.ref,
+        objects: { _ in [] },
+        unlisted: { _ in nil },
+        rows: { entries, state in
+            let (offset, nodes) = (state.settings.utcOffset, state.nodeNames)
+            return entries.map { entry in
+                Row(
+                    entry.ref, ListedEvent(event: entry.event, offset: offset, nodes: nodes),
+                    words: "\(entry.event.subject): \(entry.event.text)", role: entry.event.level.role)
+            }
+        })
+
+    /// An event with a name that stays while others come and go.
+    fileprivate struct Entry: Sendable, Encodable {
+        let number: Int
+        let event: LoggedEvent
+
+        var ref: ObjectRef { ObjectRef(.events, ObjectID(vhost: "", name: "\(number)")) }
+    }
+
+    /// In the order in which they became known.
+    private(set) var events: [LoggedEvent] = []
+    private(set) var unsaved: [LoggedEvent] = []
+    private var dropped = 0
+    /// The time of the monitor's last state that was looked at, and the events of its timeline without their texts.
+    private var seenAt: Duration?
+    private var told: Set<ClusterTimeline.Event> = []
+    /// The revision of the log that was looked at, and how bad each of its problems was at worst.
+    private var revision = 0
+    private var problems: [Problem.Key: Problem.Severity] = [:]
+    /// The sides of the cluster's partition.
+    private var partition: String?
+
+    /// Newest first.
+    private var numbered: [Entry] {
+        zip(dropped..., events).map(Entry.init).sorted { ($0.event.time, $0.number) > ($1.event.time, $1.number) }
+    }
+
+    /// Takes the events of earlier consoles, or of a recording.
+    mutating func restore(_ earlier: [LoggedEvent]) { events = earlier + events }
+
+    mutating func takeUnsaved() -> [LoggedEvent] {
+        defer { unsaved = [] }
+        return unsaved
+    }
+
+    mutating func add(_ new: [LoggedEvent]) {
+        unsaved = (unsaved + new).suffix(Self.maxEvents)
+        dropped += max(0, events.count + new.count - Self.maxEvents)
+        events = (events + new).suffix(Self.maxEvents)
+    }
+
+    static func freshness(_ state: ConsoleState) -> Freshness { Freshness(Sample(value: 0, sampledAt: state.viewedAt)) }
+
+    private static func event(_ ref: ObjectRef?, _ state: ConsoleState) -> LoggedEvent? {
+        let own = state[Self.self]
+        return ref.flatMap { Int($0.id.name) }.flatMap {
+            own.events.indices.contains($0 - own.dropped) ? own.events[$0 - own.dropped] : nil
+        }
+    }
+
+    static func detail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDetail? {
+        guard let event = event(ref, state) else { return nil }
+        var detail = ObjectDetail()
+        detail.add("when", ListedEvent(event: event, offset: state.settings.utcOffset).time)
+        detail.add(event.kind.rawValue, event.subject, event.level.role)
+        detail.add("what", event.text)
+        detail.add(state.keyName(of: .open), "shows the console at that moment")
+        return detail
+    }
+
+    static func perform(_ action: Action, _ state: inout ConsoleState) -> [Effect]? {
+        guard action == .open, let event = event(state.list.target, state) else { return nil }
+        // An event is dated back to when it began, and the console showed it a little later.
+        guard state.travel(to: event.time, orLater: true) else { return [] }
+        return state.show([.node, .leader].contains(event.kind) ? .failover : .overview)
+    }
+
+    static func afterEvent(_ state: inout ConsoleState) -> [Effect] {
+        let monitor = state.liveMonitor
+        guard state.playback == nil, monitor.overview.value != nil || !monitor.cluster.nodes.isEmpty,
+            monitor.time != state[Self.self].seenAt
+        else {
+            return []
+        }
+        var own = state[Self.self]
+        let count = own.dropped + own.events.count
+        if own.seenAt == nil {
+            let text = "began to watch \(monitor.capabilities?.title ?? monitor.endpoint)"
+            own.add([LoggedEvent(time: state.wallTime, kind: .console, level: .plain, subject: "console", text: text)])
+        }
+        own.seenAt = monitor.time
+        own.see(monitor.clusterLog)
+        own.see(monitor)
+        state[Self.self] = own
+        if state.panel == .events, own.dropped + own.events.count > count { state.updateList(of: .events) }
+        return []
+    }
+
+    private mutating func see(_ recording: ClusterLog) {
+        // A later answer may repeat an event with more text.
+        let keys = recording.events.map {
+            ClusterTimeline.Event(
+                at: $0.at, kind: $0.kind, node: $0.node, queue: $0.queue, state: $0.state, fault: $0.fault)
+        }
+        add(
+            zip(keys, recording.events).filter { !told.contains($0.0) }.map { _, event in
+                LoggedEvent(
+                    time: recording.wallClock(at: event.at),
+                    kind: event.queue != nil ? .leader : event.node.isEmpty ? .console : .node,
+                    level: LoggedEvent.Level(rawValue: event.role.rawValue) ?? .plain, subject: event.subject,
+                    text: event.words)
+            })
+        if !keys.isEmpty { told = Set(keys) }
+    }
+
+    private mutating func see(_ monitor: MonitorState) {
+        let (log, now) = (monitor.problems, monitor.wallClock + monitor.time / .seconds(1))
+        if partition != monitor.cluster.partition {
+            let ended = partition.map {
+                LoggedEvent(time: now, kind: .node, level: .good, subject: "cluster", text: "ended: partition: " + $0)
+            }
+            partition = monitor.cluster.partition
+            let begun = partition.map {
+                LoggedEvent(time: now, kind: .node, level: .critical, subject: "cluster", text: "partition: " + $0)
+            }
+            add([ended, begun].compactMap { $0 })
+        }
+        guard log.revision != revision else { return }
+        // The log of the cluster tells of nodes and links, and more exactly.
+        let (open, known) = (
+            log.open.filter { $0.severity > .info && ![.nodeDown, .partition].contains($0.kind) }, problems
+        )
+        (revision, problems) = (
+            log.revision, Dictionary(open.map { ($0.key, max($0.severity, known[$0.key] ?? .info)) }) { $1 }
+        )
+        var news = open.filter { known[$0.key] ?? .info < $0.severity }.map { LoggedEvent($0, at: now) }
+        for key in known.keys where problems[key] == nil {
+            // A problem that another one of its object has replaced has not ended well.
+            guard let problem = (log.ended + log.open).last(where: { $0.key == key }), !problem.isSuperseded else {
+                continue
+            }
+            var end = LoggedEvent(problem, at: problem.end.map { monitor.wallClock + $0 } ?? now)
+            (end.level, end.text) = (.good, "ended: " + end.text)
+            news.append(end)
+        }
+        add(Array(news.prefix(Self.maxAtOnce)))
+        guard news.count > Self.maxAtOnce else { return }
+        let more = "\(Figures.exact(news.count - Self.maxAtOnce)) more problems began or ended"
+        add([LoggedEvent(time: now, kind: .problem, level: .warning, subject: "broker", text: more)])
+    }
+}
+
+extension LoggedEvent {
+    fileprivate init(_ problem: Problem, at time: Double) {
+        let kind: Kind = problem.subject == .broker ? .console : problem.kind.isOfCluster ? .alarm : .problem
+        self.init(
+            time: time, kind: kind, level: problem.severity == .critical ? .critical : .warning, subject: problem.title,
+            text: problem.cause.summary)
+    }
+}
+
+private struct ListedEvent: Sendable {
+    let event: LoggedEvent
+    let offset: Duration
+    var nodes = NodeNames([])
+
+    var time: String {
+        FailoverWords.day(event.time, offset: offset) + " " + FailoverWords.clock(event.time, offset: offset).prefix(10)
+    }
+}
+
+private let eventColumns: [Column<ListedEvent>] = [
+    .number("TIME", 16, 0, "month, day and time on this machine's clock", \.event.time).written { $0.time }.styled(
+        .dim),
+    .text("KIND", 7, 2, "node, leader, alarm, problem, action or console", \.event.kind.rawValue).field("kind").styled(
+        .dim),
+    .text("SUBJECT", 20, 1, "the node, queue or other object", \.event.subject).field("subject"),
+    .name("EVENT", 30, "what happened", \.event.text).field("name", "what happened").drawn {
+        TextWidth.cutEnd($0.nodes.fit($0.event.text, $1), $1)
+    },
+]
+
+extension LoggedEvent.Level {
+    fileprivate var role: ThemeRole {
+        switch self {
+        case .critical: .critical
+        case .warning: .warning
+        case .good: .good
+        case .plain: .text
+        }
+    }
+}
+
+extension ConsoleState {
+    /// Now, in seconds since 1970.
+    var wallTime: Double { liveMonitor.wallClock + now / .seconds(1) }
+
+    var brokerName: String { settings.brokerName(liveMonitor) }
+
+    /// Lists the events of earlier runs, except in the demo: each demo is another broker.
+    mutating func restoreEvents(from file: EventFile) throws {
+        if !settings.hasTour { self[EventsPanel.self].restore(try file.load(of: brokerName)) }
+    }
+
+    /// An event as one line without control characters.
+    func line(of event: LoggedEvent) -> String {
+        "\(clock(event.time, withTenths: true))  \(event.subject): \(event.text)".visible
+    }
+
+    /// Notes a change that the user has made, or tried to.
+    mutating func log(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>) {
+        guard !mutation.onlyReads else { return }
+        var event = LoggedEvent(
+            time: wallTime, kind: .action, level: .plain, subject: mutation.words.title,
+            text: "you: \(mutation.words.verb) \(mutation.words.noun)")
+        if case .failure(let error) = result {
+            event.level = .warning
+            event.text += error.leavesResultUnknown ? "; the result is unknown" : "; it failed"
+        }
+        self[EventsPanel.self].add([event])
+    }
+}

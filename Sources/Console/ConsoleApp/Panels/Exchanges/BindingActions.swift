@@ -1,0 +1,130 @@
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
+
+extension Action {
+    /// The Queues panel offers it too: it binds the selected queue.
+    static let bind = Action(
+        name: "bind", defaultKeys: ["b"], label: "bind",
+        description: "bind a queue or an exchange to an exchange",
+        group: .change, isDangerous: true, needsSelection: true,
+        needs: [QueueCheck.addressable.need, QueueCheck.notExclusive.need, .notDefaultExchange], footerRank: 7,
+        naming: .target,
+        run: { state in
+            if let queue = state.targetQueue { return state.act(on: queue) { $0.open(.bind(to: $1, at: $0.now)) } }
+            return state.act(on: state.targetExchange) { $0.open(.bind(from: $1, at: $0.now)) }
+        })
+
+    static let unbind = Action(
+        name: "unbind", defaultKeys: ["x"], label: "unbind",
+        description: "remove the selected binding",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.selectedBinding], footerRank: 3,
+        run: { state in state.act(on: state.targetBinding) { $0.confirm(.unbind($1)) } })
+}
+
+extension Precondition {
+    fileprivate static let notDefaultExchange = Precondition { state in
+        state.targetExchange?.name == ""
+            ? "the default exchange cannot be bound: it reaches every queue by name" : nil
+    }
+
+    fileprivate static let selectedBinding = Precondition { state in
+        state.targetBinding == nil ? "choose a binding with ↑↓ first; default bindings cannot be removed" : nil
+    }
+}
+
+extension ConsoleState {
+    /// The binding that is selected in an open exchange.
+    var targetBinding: BindingInfo? { list.opened == nil ? nil : list.detail.link?.binding }
+}
+
+extension Mutation {
+    /// Adds a binding.
+    static func bind(_ binding: BindingInfo) -> Mutation {
+        Mutation(
+            words: Words(verb: "bind", inProgress: "Binding", noun: "binding", title: binding.title),
+            target: binding.destinationID,
+            logged: binding.logged,
+            perform: { context throws(EndpointError) in
+                try await context.endpoint.bind(binding)
+                return .accepted
+            }, evidence: .binding(binding))
+    }
+
+    /// Removes a binding.
+    static func unbind(_ binding: BindingInfo) -> Mutation {
+        Mutation(
+            words: Words(verb: "unbind", inProgress: "Unbinding", noun: "binding", title: binding.title),
+            target: binding.destinationID,
+            logged: binding.logged,
+            readBlastRadius: { endpoint throws(EndpointError) in
+                guard try await endpoint.bindings(.fromExchange(binding.sourceID)).contains(binding) else {
+                    throw .notFound("the binding from '\(binding.source)' to '\(binding.destination)'")
+                }
+                return BlastRadius(effects: try await .read(.unbind(binding), at: endpoint)) { _ in
+                    [binding.removalSentence]
+                }
+            },
+            perform: { context throws(EndpointError) in
+                try await context.endpoint.unbind(binding)
+                return .accepted
+            }, evidence: .targetIsGone)
+    }
+}
+
+extension BindingInfo {
+    fileprivate var title: String { "\(source) → \(destination)" }
+
+    fileprivate var logged: [String: JSONValue] {
+        [
+            "source": .string(source), "destination_type": .string(destinationType.rawValue),
+            "routing_key": .string(routingKey), "arguments": .object(arguments),
+        ]
+    }
+
+    fileprivate var removalSentence: String {
+        let key = routingKey.isEmpty ? "without a key" : "with key \(routingKey)"
+        let pairs = arguments.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+        let with = pairs.isEmpty ? "" : " and \(pairs.joined(separator: " "))"
+        return "Messages \(key)\(with) no longer go from \(source) to \(destination)."
+    }
+}
+
+extension Form {
+    /// Binds a queue or an exchange to a given exchange.
+    static func bind(from source: ObjectID, at now: Duration) -> Form {
+        Form(
+            "Bind to \(source.name)", verb: "Bind",
+            fields: [
+                .text("queue").completing(.destinations(in: source.vhost, exchangesIf: 1, is: "exchange")),
+                .choice("kind", ["queue", "exchange"]), .text("key"), .arguments("arguments", known: .bindingArguments),
+            ], at: now
+        ) { fields throws(Problem) in
+            if fields[0].text.isEmpty { throw Problem(0, "enter the destination queue or exchange") }
+            try check(key: fields[2].text, field: 2)
+            return .bind(
+                BindingInfo(
+                    vhost: source.vhost, source: source.name, destination: fields[0].text,
+                    destinationType: fields[1].text == "queue" ? .queue : .exchange, routingKey: fields[2].text,
+                    arguments: try arguments(fields[3].text, field: 3, known: .bindingArguments)))
+        }
+    }
+
+    /// Binds a given queue to an exchange.
+    static func bind(to queue: QueueID, at now: Duration) -> Form {
+        Form(
+            "Bind \(queue.name)", verb: "Bind",
+            fields: [
+                .text("exchange").completing(.exchanges(in: queue.vhost)), .text("key"),
+                .arguments("arguments", known: .bindingArguments),
+            ], at: now
+        ) { fields throws(Problem) in
+            if fields[0].text.isEmpty { throw Problem(0, "enter the source exchange") }
+            try check(key: fields[1].text, field: 1)
+            return .bind(
+                BindingInfo(
+                    vhost: queue.vhost, source: fields[0].text, destination: queue.name, routingKey: fields[1].text,
+                    arguments: try arguments(fields[2].text, field: 2, known: .bindingArguments)))
+        }
+    }
+}

@@ -1,0 +1,81 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
+
+extension PanelID { static let exchanges = PanelID(ExchangesPanel.self) }
+
+/// Every exchange, and the tree of their bindings.
+struct ExchangesPanel: Panel {
+    static let title = PanelTitle(name: "exchanges", tab: "Exchanges", key: "3", summary: "every exchange")
+    static let polls: Set<Resource> = [.list(.exchanges)]
+    static let hides = HiddenObjects.otherVhosts
+    static let actions = PanelActions(
+        both: [.tree, .tail, .deleteExchange, .bind, .publish], list: [.declareExchange], detail: [.unbind])
+
+    static let listing: Listing? = Listing(
+        "exchange", ExchangeRows.columns, items: { $0.monitor.exchanges }, ref: { .exchange($0.id) },
+        unlisted: { .exchange($0) },
+        rows: { exchanges, state in exchanges.map { ExchangeRows.row($0, showsVhost: state.monitor.showsVhost) } })
+
+    static func detail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDetail? {
+        let detail = state.monitor.detail.value
+        let exchanges = state.monitor.exchanges.value?.items
+        if ref.isTree {
+            guard let exchanges, let detail, case .topology = detail.target else {
+                return ObjectDetail(lines: [
+                    .row(state.monitor.detail.error?.message ?? "Loading the bindings …", .dim, nil)
+                ])
+            }
+            return ObjectDetail(
+                treeFrom: ref.root, exchanges, detail.outgoing, queues: state.monitor.queues.value?.items ?? [])
+        }
+        return exchanges?.first { $0.id == ref.id }.map { ObjectDetail($0, detail) }
+    }
+
+    static func request(_ ref: ObjectRef, _ state: ConsoleState) -> DetailTarget? {
+        ref.isTree ? .topology(vhost: ref.root?.vhost ?? state.pageRequest.vhost) : .exchange(ref.id)
+    }
+
+    static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {
+        if ref.isTree { return [] }
+        let points = monitor.history.object(.exchange(ref.id))
+        return [
+            TimeChart(
+                subject: .exchange(ref.id),
+                [
+                    TimeChart.Series("In", .publish, points, at: \.time, \.incoming),
+                    TimeChart.Series("To queues", .deliver, points, at: \.time, \.outgoing),
+                ])
+        ]
+    }
+}
+
+extension PolledList<Page<ExchangeInfo>> {
+    static let exchanges = Self(
+        "exchanges", rowCount: \.items.count, readings: { $0.isWhole ? [.exchanges($0.items)] : [] },
+        fetch: { endpoint, vhost throws(EndpointError) in try await endpoint.exchanges(ListRequest(vhost: vhost)) },
+        receive: { page, _, history, now in history.record(exchanges: page.items, at: now) })
+}
+
+extension MonitorState {
+    var exchanges: Sample<Page<ExchangeInfo>> {
+        get { self[.exchanges] }
+        set { self[.exchanges] = newValue }
+    }
+}
+
+extension ObjectRef {
+    static func exchange(_ id: ObjectID) -> ObjectRef { ObjectRef(.exchanges, id) }
+
+    /// The tree of bindings, from one exchange or from all.
+    static func tree(from root: ObjectID?) -> ObjectRef {
+        ObjectRef(.exchanges, root ?? ObjectID(vhost: "", name: ""), noun: "tree")
+    }
+
+    /// Whether it is a tree of bindings.
+    fileprivate var isTree: Bool { noun == "tree" }
+
+    /// The exchange from which the tree begins; nil if it has all.
+    fileprivate var root: ObjectID? { id.vhost.isEmpty ? nil : id }
+}

@@ -1,0 +1,13 @@
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
+
+/// Charts of an object of the broker that share a scale.
+typealias TimeChart = ChartGroup<ChartSubject>
+
+extension TimeChart {
+    /// Fills an area with charts, up to the moment that the console shows.
+    static func draw(_ charts: [TimeChart], _ state: ConsoleState, in area: Rect, _ canvas: inout Canvas) {
+        draw(charts, endingAt: state.viewedAt, isOld: state.showsOldFigures, in: area, &canvas)
+    }
+}

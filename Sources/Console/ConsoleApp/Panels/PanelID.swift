@@ -1,0 +1,45 @@
+import WarrenMonitor
+import WarrenTerminal
+
+/// Names a panel, and leads to its type.
+package struct PanelID: Hashable, Sendable, CustomStringConvertible {
+    /// Every panel, in the order of the tabs. A new panel needs no other change outside its own files.
+    package static let all: [PanelID] = [
+        .overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .policies, .consumers,
+        .users, .permissions, .vhosts, .parameters, .definitions, .contexts, .streams, .messages, .shovels,
+        .federationLinks, .featureFlags, .deprecatedFeatures, .diagnosis, .audit, .drills, .events,
+    ]
+
+    let type: any Panel.Type
+
+    init(_ type: any Panel.Type) { self.type = type }
+
+    /// The word for it in commands, key files and snapshots.
+    package var name: String { type.title.name }
+    /// The name, for reports of tests and the help of the command line.
+    package var description: String { name }
+    var key: Key? { type.title.key }
+    var listing: Listing? { type.listing }
+
+    /// What the monitor polls while the panel is open. The header and other panels show the first three too.
+    var resources: Set<Resource> { type.polls.union([.overview, .nodes, .queues]) }
+
+    /// What one of its rows is; nil if it is no list.
+    var noun: String? { listing?.noun }
+
+    /// What its rows are, in a sentence: by default its name without hyphens.
+    var plural: String { listing?.plural ?? name.replacing("-", with: " ") }
+
+    /// A number of its objects: "1 queue", "3 of 9 queues".
+    func count(_ count: Int, of total: Int) -> String {
+        let things = (total == 1 ? noun : nil) ?? plural
+        return count == total
+            ? "\(Figures.exact(count)) \(things)" : "\(Figures.exact(count)) of \(Figures.exact(total)) \(things)"
+    }
+
+    /// Whether both name the same type.
+    package static func == (left: PanelID, right: PanelID) -> Bool { left.type == right.type }
+
+    /// Feeds the identity of the type to a hasher.
+    package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(type)) }
+}

@@ -1,0 +1,97 @@
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
+
+extension PanelID { static let policies = PanelID(PoliciesPanel.self) }
+
+/// Every policy and operator policy.
+struct PoliciesPanel: Panel {
+    static let title = PanelTitle(name: "policies", tab: "Policies", key: "8", summary: "every policy")
+    static let needs: [Precondition] = [.policies]
+    static let polls: Set<Resource> = [.list(.policies), .list(.everyQueue)]
+    static let hides = HiddenObjects.otherVhosts
+    static let actions = PanelActions(both: [.editPolicy, .clearPolicy], list: [.setPolicy])
+
+    static let listing: Listing? = Listing(
+        "policy", PolicyRows.columns, items: { $0.monitor.policies.page() }, ref: { $0.ref }, unlisted: { .policy($0) },
+        rows: { PolicyRows.rows($0, $1.monitor) })
+
+    static func refusal(_ state: ConsoleState) -> EndpointError? {
+        state.monitor.capabilities?.hasPolicies == false
+            ? .refused("the policies", reason: "it has none") : state.monitor.policies.refusal
+    }
+
+    static func write(_ state: ConsoleState, to document: inout SnapshotDocument) {
+        document.add("policies", state.monitor.policies.value?.filter { !$0.isOperator })
+        document.add("operator_policies", state.monitor.policies.value?.filter(\.isOperator))
+    }
+
+    static func detail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDetail? {
+        let policy = state.monitor.policies.value?.first { $0.ref == ref }
+        return policy.map {
+            ObjectDetail($0, state.monitor.everyQueue.value, among: state.monitor.policies.value ?? [])
+        }
+    }
+
+    /// The figures of the queues under a policy and of those under none, if all queues are loaded.
+    static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings {
+        let monitor = state.monitor
+        var surroundings = Surroundings()
+        guard monitor.hasAllQueues, let policy = monitor.policies.value?.first(where: { $0.ref == ref })
+        else { return surroundings }
+        let queues = (monitor.queues.value?.items ?? []).filter { $0.vhost === policy.vhost }
+        let groups = [
+            ("Queues under \(policy.title)", queues.filter(policy.holds)),
+            ("Queues without a policy", queues.filter { $0.policy == nil && $0.operatorPolicy == nil }),
+        ]
+        surroundings.lists = groups.filter { !$1.isEmpty }.map { title, queues in
+            Surroundings.List(title, queues, QueueRows.columns) { QueueRow($0, QueueContext(state)) }
+        }
+        return surroundings
+    }
+
+}
+
+extension PolledList<[PolicyInfo]> {
+    static let policies = Self(
+        "policies", isSupported: \.hasPolicies,
+        fetch: { endpoint, vhost throws(EndpointError) in try await endpoint.allPolicies(vhost: vhost) })
+}
+
+extension PolledList<Page<QueueInfo>> {
+    /// Above this number of queues, only the number is requested: the whole list takes RabbitMQ seconds.
+    private static let maxQueues = 20_000
+
+    /// Every queue without statistics, to count the queues of each policy.
+    static let everyQueue = Self(
+        "queues without statistics",
+        fetch: { endpoint, vhost throws(EndpointError) in try await fetchEveryQueue(endpoint, vhost: vhost) })
+
+    /// Requests them; the page is empty and not whole if they are too many.
+    static func fetchEveryQueue(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) -> Page<
+        QueueInfo
+    > {
+        let count = try await endpoint.overview().objectTotals.queues ?? 0
+        guard count <= maxQueues else {
+            return Page(items: [], page: 1, pageSize: 1, filteredCount: count, totalCount: count)
+        }
+        return Page(whole: try await endpoint.everyQueue(vhost: vhost))
+    }
+}
+
+extension MonitorState {
+    var policies: Sample<[PolicyInfo]> {
+        get { self[.policies] }
+        set { self[.policies] = newValue }
+    }
+
+    var everyQueue: Sample<Page<QueueInfo>> {
+        get { self[.everyQueue] }
+        set { self[.everyQueue] = newValue }
+    }
+}
+
+extension ObjectRef {
+    static func policy(_ id: ObjectID) -> ObjectRef { ObjectRef(.policies, id) }
+    static func operatorPolicy(_ id: ObjectID) -> ObjectRef { ObjectRef(.policies, id, noun: "operator policy") }
+}

@@ -1,0 +1,113 @@
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
+
+extension PanelID { static let streams = PanelID(StreamsPanel.self) }
+
+/// Every stream, with its readers and publishers.
+struct StreamsPanel: Panel {
+    static let title = PanelTitle(name: "streams", tab: "Streams", summary: "every stream, with offsets and readers")
+    static let needs: [Precondition] = [.streams]
+    static let polls: Set<Resource> = [.list(.streams)]
+    static let hides = HiddenObjects.otherVhosts
+    static let noTarget = "no stream is selected"
+    static let actions = PanelActions(both: [.readStream])
+
+    static let listing: Listing? = Listing(
+        "stream", StreamRows.columns, items: { $0.monitor[.streams].page() }, ref: { .stream($0.queue.id) },
+        unlisted: { .stream($0) },
+        rows: { streams, state in streams.map { StreamRows.row($0, showsVhost: state.monitor.showsVhost) } })
+
+    var firstOffset: FirstOffset?
+
+    static func refusal(_ state: ConsoleState) -> EndpointError? {
+        state.monitor.capabilities?.hasStreams == false ? noStreams : state.monitor[.streams].refusal
+    }
+
+    static func detail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDetail? {
+        guard let stream = state.monitor.stream(ref.id) else { return nil }
+        let read = state.monitor.queue.value
+        let first = state[Self.self].firstOffset
+        return ObjectDetail(
+            stream, first: first?.stream == ref.id ? first : nil,
+            consumers: read?.id == ref.id ? read?.consumerDetails : nil, state)
+    }
+
+    /// Looks for the first offset while a stream that has messages is open.
+    static func afterEvent(_ state: inout ConsoleState) -> [Effect] {
+        guard state.keyScope.isDetail, let id = state.targetStream, state.monitor.stream(id)?.queue.messages ?? 0 > 0
+        else { return [] }
+        if let known = state[Self.self].firstOffset, known.stream == id {
+            guard let dueAt = known.dueAt, dueAt <= state.now, !state.monitor.isPaused else { return [] }
+            state[Self.self].firstOffset?.dueAt = nil
+        } else {
+            state[Self.self].firstOffset = FirstOffset(id)
+        }
+        return [.read(.findFirstOffset(id))]
+    }
+}
+
+extension PolledList<[StreamInfo]> {
+    static let streams = Self(
+        "streams", isSupported: \.hasStreams, rowCount: \.count,
+        fetch: { endpoint, vhost throws(EndpointError) in
+            guard let endpoint = endpoint as? any StreamInspecting else { throw noStreams }
+            return try await endpoint.streams(vhost: vhost)
+        })
+}
+
+extension EndpointCapabilities {
+    fileprivate var hasStreams: Bool { queueTypes.contains("stream") }
+}
+
+extension Precondition {
+    fileprivate static let streams = feature { endpoint in
+        endpoint.hasStreams ? nil : "\(endpoint.product.name) has no streams; RabbitMQ and LavinMQ have them"
+    }
+}
+
+extension ObjectRef {
+    static func stream(_ id: QueueID) -> ObjectRef { ObjectRef(.streams, id) }
+}
+
+extension Action {
+    /// In the Queues panel it stands in for ``browse`` on a stream.
+    static let readStream = Action(
+        name: "read", defaultKeys: ["m"], label: "read",
+        description: "read the stream from an offset or a time; takes nothing out",
+        group: .list, needsSelection: true, footerRank: 2, naming: .target,
+        run: { state in
+            state.act(on: state.targetStream ?? state.targetQueue) {
+                $0.open(.read($1, utcOffset: $0.settings.utcOffset, at: $0.now))
+            }
+        })
+}
+
+private let noStreams = EndpointError.refused("the streams", reason: "it has none")
+
+extension MonitorState {
+    fileprivate func stream(_ id: QueueID) -> StreamInfo? { self[.streams].value?.first { $0.queue.id == id } }
+}
+
+/// The first offset of the open stream. No broker tells it over HTTP, so the console reads the first message.
+struct FirstOffset: Sendable {
+    /// It changes only when retention deletes a segment, and each look opens a connection.
+    static let interval: Duration = .seconds(30)
+
+    let stream: QueueID
+    /// When to look again; nil while a look is under way.
+    var dueAt: Duration?
+    /// The answer and its time; nil before the first one.
+    private(set) var answer: (offset: Result<Int?, EndpointError>, at: Duration)?
+
+    init(_ stream: QueueID) { self.stream = stream }
+
+    mutating func found(_ offset: Result<Int?, EndpointError>, at now: Duration) {
+        (answer, dueAt) = ((offset, now), now + Self.interval)
+    }
+}
+
+extension ConsoleState {
+    /// The selected or open stream of the Streams panel.
+    var targetStream: QueueID? { target(as: ObjectRef.stream) }
+}

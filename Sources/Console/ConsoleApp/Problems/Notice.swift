@@ -1,0 +1,44 @@
+import WarrenConfig
+import WarrenDiagnosis
+import WarrenTerminal
+
+/// Problems that have appeared together, as the user's command gets them. Its texts contain no control characters.
+struct Notice: Hashable, Sendable {
+    private static let maxLines = 50
+    private static let maxLineLength = 300
+
+    /// The contexts that have the problems.
+    let contexts: [String]
+    /// The number of problems.
+    let count: Int
+    /// The worst problems, each after the name of its context.
+    let lines: [String]
+
+    /// The worst problem, and how many more there are.
+    var summary: String { lines[0] + (count > 1 ? " (and \(Figures.exact(count - 1)) more)" : "") }
+
+    /// Nil without problems. `shown` names the context on the screen.
+    init?(_ problems: [Bell.Call], on shown: String) {
+        guard !problems.isEmpty else { return nil }
+        contexts = Set(problems.map { $0.context ?? shown }).sorted()
+        count = problems.count
+        lines = problems.prefix(Self.maxLines).map {
+            let text = $0.line.problems.prefix(2).map(\.sentence).joined(separator: " ")
+            return String("\($0.context ?? shown): \(text)".visible.unicodeScalars.prefix(Self.maxLineLength))
+        }
+    }
+
+    /// The user's command with the facts in its environment and on its standard input; nil if there is no command.
+    /// Names from the broker never become arguments.
+    func command(_ notify: Notify) -> UserCommand? {
+        guard !notify.command.isEmpty else { return nil }
+        let rest = count > lines.count ? ["and \(Figures.exact(count - lines.count)) more"] : []
+        var command = UserCommand(words: notify.command, limit: notify.timeout, isOutputKept: false)
+        for name in notify.secretVariables { command.variables.updateValue(nil, forKey: name) }
+        command.input = (lines + rest).joined(separator: "\n") + "\n"
+        command.variables["WARREN_SUMMARY"] = summary
+        command.variables["WARREN_PROBLEMS"] = "\(count)"
+        command.variables["WARREN_CONTEXTS"] = contexts.joined(separator: " ")
+        return command
+    }
+}

@@ -1,0 +1,68 @@
+import WarrenManagementModel
+import WarrenMonitor
+
+/// A queue at one moment, in a tenth of the room of a `QueueInfo`: its figures, and the rest, which seldom changes.
+struct QueueRecord: Sendable {
+    /// A queue without its figures. All moments in which it is the same share one.
+    final class Shape: Sendable {
+        let queue: QueueInfo
+
+        init(_ queue: QueueInfo) { self.queue = queue }
+    }
+
+    /// The counts, then the rates, then value and rate of each counter: the order of ``figures`` in a file.
+    private static var counts: [WritableKeyPath<QueueFields, Int?>] {
+        [
+            \.messagesReady, \.messagesUnacknowledged, \.messages, \.consumers, \.memory, \.messageBytes,
+            \.messageBytesPersistent, \.messageBytesReady, \.messageBytesUnacknowledged,
+        ]
+    }
+    private static var rates: [WritableKeyPath<QueueFields, RateDetails?>] {
+        [\.messagesDetails, \.messagesReadyDetails, \.messagesUnacknowledgedDetails]
+    }
+
+    let shape: Shape
+    /// Without the nils at the end.
+    let figures: [Double?]
+
+    /// The records of a list, with the shapes of an earlier list where they still fit.
+    static func all(of queues: [QueueInfo], after earlier: [QueueRecord]) -> [QueueRecord] {
+        let known = Dictionary(earlier.map { ($0.shape.queue.id, $0) }) { $1 }
+        let (counts, rates, counters) = (counts, rates, MessageStats.counters)
+        func rounded(_ rate: Double?) -> Double? { rate.flatMap { $0.isFinite ? ($0 * 100).rounded() / 100 : nil } }
+        return queues.map { queue in
+            var rest = queue.fields
+            var figures = counts.map { rest[keyPath: $0].take().map(Double.init) }
+            figures +=
+                rates.map { rounded(rest[keyPath: $0].take()?.rate) } + [rounded(rest.consumerUtilisation.take())]
+            if let stats = queue.messageStats {
+                rest.messageStats = MessageStats()
+                for counter in counters.map({ stats[keyPath: $0] }) {
+                    figures += [counter.map { Double($0.value) }, rounded(counter?.rate)]
+                }
+            }
+            figures = Array(figures.prefix((figures.lastIndex { $0 != nil } ?? -1) + 1))
+            guard let old = known[queue.id], old.shape.queue.fields == rest else {
+                return QueueRecord(shape: Shape(QueueInfo(rest)), figures: figures)
+            }
+            return old.figures == figures ? old : QueueRecord(shape: old.shape, figures: figures)
+        }
+    }
+
+    /// The queues of some records.
+    static func queues(of records: [QueueRecord]) -> [QueueInfo] {
+        let (counts, rates, counters) = (counts, rates, MessageStats.counters)
+        return records.map { record in
+            var (queue, figures) = (record.shape.queue.fields, record.figures[...])
+            func next() -> Double? { figures.popFirst() ?? nil }
+            for path in counts { queue[keyPath: path] = next().flatMap { Int(exactly: $0) } }
+            for path in rates { queue[keyPath: path] = next().map { RateDetails(rate: $0) } }
+            queue.consumerUtilisation = next()
+            for path in counters where !figures.isEmpty {
+                let (value, rate) = (next().flatMap { Int(exactly: $0) }, next())
+                queue.messageStats?[keyPath: path] = value.map { Measured($0, rate: rate) }
+            }
+            return QueueInfo(queue)
+        }
+    }
+}

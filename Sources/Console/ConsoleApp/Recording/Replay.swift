@@ -1,0 +1,89 @@
+import WarrenManagementModel
+import WarrenMonitor
+package import WarrenTerminal
+
+/// Where a replay stands, and how it moves.
+struct Playback: Sendable {
+    static let speeds = [1, 4, 16, 64]
+
+    var position: Duration
+    var speed = 1
+    var isPlaying = true
+}
+
+extension ConsoleState {
+    /// A read-only console at the beginning of a recording.
+    init(replaying recording: Recording, settings: ConsoleSettings, size: Size) {
+        var settings = settings
+        (settings.isReadOnly, settings.label, settings.notify) = (true, "replay", nil)
+        var past = recording.past
+        let first = past.show(0, from: nil)
+        settings.queues = first.wantedQueues
+        self.init(settings: settings, monitor: first, size: size)
+        (self.past, now, playback) = (past, .zero, Playback(position: first.time))
+        self[EventsPanel.self].restore(recording.events)
+        updateRows()
+        status = .note(
+            (recording.isCutOff ? "The file is cut off; this is all before the cut. " : "")
+                + "\(keyName(of: .pause)) pause, \(keyName(of: .faster)) faster, \(keyName(of: .past)) "
+                + "\(keyName(of: .future)) step, :goto TIME, :events")
+    }
+
+    /// Moves a replay on by the time that has passed.
+    mutating func play(for span: Duration) {
+        guard var playback, playback.isPlaying, span > .zero, let end = past.moments.last?.state.time else { return }
+        playback.position = min(playback.position + span * playback.speed, end)
+        playback.isPlaying = playback.position < end
+        let place = past.place(at: playback.position)
+        if past.moments[place].state.time != past.shownTime { show(past.show(place, from: nil)) }
+        self.playback = playback
+    }
+}
+
+extension Action {
+    static let faster = Action(
+        name: "faster", defaultKeys: ["]"], label: "faster",
+        description: "in a replay: play 1, 4, 16 or 64 times as fast", scope: .everywhere, group: .console,
+        needs: [Precondition { $0.playback == nil ? "only in warren replay" : nil }],
+        run: { state in
+            let speed = state.playback?.speed ?? 1
+            state.playback?.speed = Playback.speeds.first { $0 > speed } ?? 1
+            state.playback?.isPlaying = true
+            return []
+        })
+}
+
+extension PanelID {
+    /// Whether a recording has its data.
+    var isRecorded: Bool {
+        [.overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .diagnosis, .events].contains(self)
+    }
+}
+
+extension Recording {
+    /// Runs the console on it, as ``ConsoleRunner/run()`` does on a broker.
+    package func replay(settings: ConsoleSettings) throws(ScreenError) -> ConsoleRunner.End {
+        let waker = try Waker()
+        let screen = try Screen(options: Screen.Options(logPath: nil, hasMouse: true), waker: waker)
+        defer { screen.close() }
+        let desk = Desk(screen: screen, mailbox: Mailbox<ConsoleEvent>(waker: waker))
+        var state = ConsoleState(replaying: self, settings: settings, size: screen.size)
+        state.glyphs = screen.glyphs
+        let start = ContinuousClock.now
+        while true {
+            screen.draw(state.render(screen.size))
+            var events: [ConsoleEvent] = []
+            for input in screen.events(timeout: .milliseconds(200)) {
+                if case .terminate(let signal) = input { return .signal(signal) }
+                events.append(desk.event(for: input))
+            }
+            for event in events + desk.mailbox.drain() + [.tick] {
+                for effect in state.update(event, at: .now - start) {
+                    if effect == .quit { return .quit }
+                    // Every other effect is for a broker, and there is none.
+                    desk.run(effect)
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,83 @@
+import Foundation
+package import WarrenConfig
+
+/// The available themes: the built-in ones, and the user's own in `$XDG_CONFIG_HOME/warren/themes/*.yaml`.
+package struct ThemeLibrary: Sendable {
+    /// All usable themes, the requested one first.
+    package private(set) var themes: [Theme]
+    /// Errors in the user's own theme files, except in the requested theme.
+    package private(set) var problems: [FileError] = []
+
+    /// Whether the first theme was asked for, and is not only the default.
+    let isFirstRequested: Bool
+
+    /// The themes that need no file, the default first.
+    package static func builtIn() throws(FileError) -> [Theme] {
+        var themes: [Theme] = []
+        for (name, text) in BuiltInThemes.all {
+            themes.append(try ThemeFile.parse(text, name: name, file: "built-in theme \(name)"))
+        }
+        return themes
+    }
+
+    /// Loads the themes with the requested one first: a name, or a path (anything with a slash or ending in `.yaml`).
+    /// `nil` requests the first built-in one. An own theme replaces a built-in one with the same name.
+    ///
+    /// Throws a ``FileError`` if the requested theme does not exist or is not valid; errors in other files are in
+    /// ``problems``.
+    package init(wanted: String?, environment: [String: String]) throws(FileError) {
+        isFirstRequested = wanted != nil
+        themes = try Self.builtIn()
+        if let wanted, wanted.contains("/") || wanted.hasSuffix(".yaml") || wanted.hasSuffix(".yml") {
+            let theme = try Self.load(URL(filePath: wanted))
+            loadOwn(environment)
+            bringFirst(theme)
+            return
+        }
+        loadOwn(environment)
+        guard let wanted else { return }
+        if let problem = problems.first(where: { $0.file.map(Self.name(ofFile:)) == wanted }) { throw problem }
+        guard let theme = themes.first(where: { $0.name == wanted }) else {
+            let names = themes.map(\.name).joined(separator: ", ")
+            throw FileError(
+                file: nil, reason: "there is no theme \(wanted); there are \(names), or name a file by its path")
+        }
+        bringFirst(theme)
+    }
+
+    /// The theme after another one; after the last comes the first.
+    package func theme(after name: String) -> Theme? {
+        let place = themes.firstIndex { $0.name == name } ?? -1
+        return themes.isEmpty ? nil : themes[(place + 1) % themes.count]
+    }
+
+    private mutating func bringFirst(_ theme: Theme) {
+        themes.removeAll { $0.name == theme.name }
+        themes.insert(theme, at: 0)
+    }
+
+    private mutating func loadOwn(_ environment: [String: String]) {
+        guard let folder = YAMLFile.folder(environment)?.appending(path: "themes") else { return }
+        // No such folder: no own themes.
+        let files = (try? FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)) ?? []
+        for file in files.sorted(by: { $0.path < $1.path }) where ["yaml", "yml"].contains(file.pathExtension) {
+            do throws(FileError) {
+                let theme = try Self.load(file)
+                themes.removeAll { $0.name == theme.name }
+                themes.append(theme)
+            } catch {
+                problems.append(error)
+            }
+        }
+    }
+
+    private static func load(_ file: URL) throws(FileError) -> Theme {
+        let path = file.path(percentEncoded: false)
+        return try ThemeFile.parse(YAMLFile.text(of: file), name: name(ofFile: path), file: path)
+    }
+
+    /// The name of a theme is that of its file.
+    private static func name(ofFile path: String) -> String {
+        URL(filePath: path).deletingPathExtension().lastPathComponent
+    }
+}

@@ -1,0 +1,26 @@
+package import WarrenTerminal
+
+/// The rows of the parts around a panel: header, tabs, the panel, the status message, the footer.
+package struct ChromeLayout: Hashable, Sendable {
+    /// The smallest screen that is drawn.
+    package static let smallest = Size(columns: 40, rows: 10)
+
+    /// The endpoint, its health, the age of the data.
+    package let header = 0
+    package let tabs = 1
+    /// The area of the panel.
+    package let panel: Rect
+    /// The panel's lower border, which also tells of work that goes on; nil on a low screen.
+    package let activity: Int?
+    /// The result of the last change.
+    package let status: Int
+    /// The keys.
+    package let footer: Int
+
+    package init(_ size: Size) {
+        footer = size.rows - 1
+        status = size.rows - 2
+        activity = size.rows >= 16 ? status - 1 : nil
+        panel = Rect(column: 0, row: 2, columns: size.columns, rows: status - 2)
+    }
+}

@@ -1,0 +1,50 @@
+package import WarrenTerminal
+
+/// A key, and one or two words for what it does.
+package typealias KeyHint = (key: String, label: String)
+
+/// The last line of the screen: as many hints as fit.
+package struct Footer {
+    package let left: [KeyHint]
+    package let right: [KeyHint]
+    private let width: Int
+
+    /// Keeps all of `right`, and the first of `left`.
+    package init(left: [KeyHint], right: [KeyHint] = [], width: Int) {
+        var room = width - 2 - right.reduce(0) { $0 + Self.width($1) }
+        (self.right, self.width) = (right, width)
+        self.left = left.prefix { hint in
+            room -= Self.width(hint)
+            return room >= 0
+        }
+    }
+
+    /// The columns of a hint and of the gap after it.
+    private static func width(_ hint: KeyHint) -> Int { TextWidth.of(hint.key) + TextWidth.of(hint.label) + 3 }
+
+    /// Each hint with the column where it begins.
+    private var placed: [(hint: KeyHint, column: Int)] {
+        var placed: [(hint: KeyHint, column: Int)] = []
+        for (hints, start) in [(left, 1), (right, right.reduce(width + 1) { $0 - Self.width($1) })] {
+            var pen = start
+            for hint in hints {
+                placed.append((hint, pen))
+                pen += Self.width(hint)
+            }
+        }
+        return placed
+    }
+
+    /// The key that a click in a column stands for; nil between two hints, and on a hint of several keys such as `↑↓`.
+    package func key(at column: Int) -> Key? {
+        placed.first { ($0.column..<$0.column + Self.width($0.hint) - 2).contains(column) }
+            .flatMap { Key(shortName: $0.hint.key) }
+    }
+
+    package func draw(row: Int, _ canvas: inout Canvas) {
+        for (hint, column) in placed {
+            canvas.put(hint.key, .key, column: column, row: row)
+            canvas.put(hint.label, .text, column: column + TextWidth.of(hint.key) + 1, row: row)
+        }
+    }
+}

@@ -1,0 +1,39 @@
+package import WarrenTerminal
+
+/// A text above the footer, in up to three lines.
+package struct Footnote {
+    private let text: String
+    private let role: ThemeRole
+    private let sign: (String, ThemeRole)?
+    private let hint: String?
+
+    /// `sign` stands before the first line, and `hint` at the end of the last.
+    package init(_ text: String, _ role: ThemeRole, sign: (String, ThemeRole)? = nil, hint: String? = nil) {
+        (self.text, self.role, self.sign, self.hint) = (text, role, sign, hint)
+    }
+
+    private var indent: Int { sign == nil ? 1 : 3 }
+
+    private func lines(on size: Size) -> [String] {
+        let width = size.columns - indent - 1 - (hint.map { TextWidth.of($0) + 2 } ?? 0)
+        let limit = ChromeLayout(size).activity == nil ? 2 : 3
+        let lines = TextWidth.wrap(text, width, limit: limit + 1)
+        guard lines.count > limit else { return lines }
+        return lines.prefix(limit - 1) + [TextWidth.cutEnd(lines[limit - 1] + " …", width)]
+    }
+
+    /// How many rows it takes on a screen; at least one.
+    package func rowCount(on size: Size) -> Int { max(1, lines(on: size).count) }
+
+    /// Draws it so that it ends in a row. Returns the row where it begins.
+    @discardableResult
+    package func draw(row: Int, _ canvas: inout Canvas) -> Int {
+        let lines = lines(on: canvas.size)
+        let (columns, top) = (canvas.size.columns, row + 1 - max(1, lines.count))
+        canvas.fill(Rect(column: 0, row: top, columns: columns, rows: row + 1 - top), .text)
+        if let sign { canvas.put(sign.0, sign.1, column: 1, row: top) }
+        for (row, line) in zip(top..., lines) { canvas.put(line, role, column: indent, row: row) }
+        if let hint { canvas.put(hint, .dim, endingAt: columns - 1, row: row) }
+        return top
+    }
+}

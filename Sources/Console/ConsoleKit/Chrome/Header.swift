@@ -1,0 +1,49 @@
+import WarrenTerminal
+
+/// The first line of the screen. The pieces at the right are never cut; those at the left use the remaining room.
+package struct Header {
+    package struct Piece {
+        package var text: String
+        fileprivate let role: ThemeRole
+        fileprivate let isBadge: Bool
+
+        package init(text: String, role: ThemeRole, isBadge: Bool = false) {
+            (self.text, self.role, self.isBadge) = (text, role, isBadge)
+        }
+
+        /// Returns the columns that it takes.
+        fileprivate func draw(column: Int, row: Int, _ canvas: inout Canvas) -> Int {
+            isBadge
+                ? canvas.putBadge(text, role, column: column, row: row)
+                : canvas.put(text, role, column: column, row: row)
+        }
+    }
+
+    private let gap = 2
+    private let minNameWidth = 12
+    private let left: [Piece]
+    private let right: [Piece]
+
+    package init(left: [Piece], right: [Piece]) { (self.left, self.right) = (left, right) }
+
+    /// The columns in which nothing is cut or left out.
+    package var width: Int { (left + right).reduce(0) { $0 + TextWidth.of($1.text) + gap } }
+
+    package func draw(row: Int, _ canvas: inout Canvas) {
+        let width = right.reduce(0) { $0 + TextWidth.of($1.text) } + gap * (right.count - 1)
+        var column = max(0, canvas.size.columns - 1 - width)
+        let room = column - 1 - gap
+        for piece in right { column += piece.draw(column: column, row: row, &canvas) + gap }
+        // A long address gives way if all other pieces fit then.
+        let nameRoom = left.dropFirst().reduce(room) { $0 - TextWidth.of($1.text) - gap }
+        var pen = 1
+        for (place, piece) in left.enumerated() {
+            let rest = room + 1 - pen
+            // Only the first piece is cut; other pieces without room are left out.
+            guard place == 0 || TextWidth.of(piece.text) <= rest, rest > 0 else { break }
+            var cut = piece
+            cut.text = TextWidth.cutMiddle(piece.text, place == 0 && nameRoom >= minNameWidth ? nameRoom : rest)
+            pen += cut.draw(column: pen, row: row, &canvas) + gap
+        }
+    }
+}

@@ -1,0 +1,199 @@
+package import WarrenTerminal
+
+/// A line of a dialog.
+package enum DialogLine {
+    case text(String, ThemeRole)
+    /// A label, which is padded to ``labelWidth`` or more, and a field of some width.
+    case field(String, TextField, isFocused: Bool, width: Int = 36)
+    case choice(String, String, isFocused: Bool, isGrey: Bool = false)
+    /// A further line of a choice that is too long for one line, indented by some columns.
+    case rest(String, indent: Int, isFocused: Bool, isGrey: Bool)
+    case buttons([(String, isFocused: Bool, isEnabled: Bool)])
+    case empty
+
+    package static let labelWidth = 12
+
+    /// A text in lines of a width. The usual limit is enough for a sentence with five long names on the narrowest
+    /// screen.
+    package static func wrap(_ text: String, _ role: ThemeRole, _ width: Int, limit: Int = 12) -> [DialogLine] {
+        TextWidth.wrap(text, width, limit: limit).map { .text($0, role) }
+    }
+
+    package static func check(_ isOn: Bool) -> String { isOn ? "[x]" : "[ ]" }
+
+    /// Wraps a line that is too long: text in a dialog is not cut.
+    fileprivate func wrapped(width: Int) -> [DialogLine] {
+        switch self {
+        case .text(let text, let role) where TextWidth.of(text) > width:
+            return TextWidth.wrap(text, width).map { .text($0, role) }
+        case .choice(let label, let value, let isFocused, let isGrey):
+            let indent = TextWidth.of(label) + 1
+            guard indent + TextWidth.of(value) > width else { return [self] }
+            let parts = TextWidth.wrap(value, width - indent)
+            return [.choice(label, parts.first ?? "", isFocused: isFocused, isGrey: isGrey)]
+                + parts.dropFirst().map { .rest($0, indent: indent, isFocused: isFocused, isGrey: isGrey) }
+        case .text, .rest, .field, .buttons, .empty: return [self]
+        }
+    }
+
+    /// The lines that fit. Blank lines are removed first, then text from the end, then choices far from the focused
+    /// one. Fields and buttons are kept, and so is the first sentence, which tells what is lost.
+    fileprivate static func fit(_ lines: [DialogLine], rows: Int) -> [DialogLine] {
+        var lines = lines
+        let keptTexts = 3
+        while lines.count > rows {
+            if let blank = lines.firstIndex(where: { if case .empty = $0 { true } else { false } }) {
+                lines.remove(at: blank)
+                continue
+            }
+            let texts = lines.indices.filter { lines[$0].isText }
+            if texts.count > keptTexts, let last = texts.last {
+                lines.remove(at: last)
+                continue
+            }
+            guard let focus = lines.firstIndex(where: { if case .choice(_, _, true, _) = $0 { true } else { false } })
+            else { return texts.isEmpty ? around(lines, rows: rows) : fit(removing: texts, from: lines, rows: rows) }
+            let others = lines.indices.filter { $0 != focus && lines[$0].isChoice }
+            guard let farthest = others.max(by: { abs($0 - focus) < abs($1 - focus) }) else { break }
+            lines.remove(at: farthest)
+        }
+        return lines
+    }
+
+    /// A part of the lines that contains the focused one.
+    private static func around(_ lines: [DialogLine], rows: Int) -> [DialogLine] {
+        let focus = lines.firstIndex { if case .field(_, _, isFocused: true, _) = $0 { true } else { false } }
+        let first = focus.map { max(0, min($0 - rows / 2, lines.count - rows)) } ?? lines.count - rows
+        return Array(lines.dropFirst(first).prefix(rows))
+    }
+
+    /// For the lowest screens: removes the second line of text first, which names the vhost and endpoint, then the
+    /// others.
+    private static func fit(removing texts: [Int], from lines: [DialogLine], rows: Int) -> [DialogLine] {
+        var lines = lines
+        for place in [1, 2, 0] where lines.count > rows && texts.indices.contains(place) {
+            lines[texts[place]] = .empty
+        }
+        return lines.filter { if case .empty = $0 { lines.count <= rows } else { true } }
+    }
+
+    fileprivate var width: Int {
+        switch self {
+        case .text(let text, _): TextWidth.of(text)
+        case .field(let label, _, _, let width): max(Self.labelWidth, TextWidth.of(label)) + width
+        case .choice(let label, let value, _, _): TextWidth.of(label) + 2 + TextWidth.of(value)
+        case .rest(let text, let indent, _, _): indent + TextWidth.of(text)
+        case .buttons(let buttons): buttons.reduce(0) { $0 + TextWidth.of($1.0) + 6 }
+        case .empty: 0
+        }
+    }
+
+    fileprivate func draw(in area: Rect, _ canvas: inout Canvas) {
+        let row = area.row
+        switch self {
+        case .text(let text, let role):
+            canvas.put(TextWidth.cutEnd(text, area.columns), role, column: area.column, row: row, on: .dialog)
+        case .field(let label, let field, let isFocused, _):
+            let labelWidth = max(Self.labelWidth, TextWidth.of(label))
+            canvas.put(isFocused ? ">" : " ", .key, column: area.column - 1, row: row, on: .dialog)
+            canvas.put(label, isFocused ? .key : .dialog, column: area.column, row: row, on: .dialog)
+            canvas.put(
+                field: field, column: area.column + labelWidth, row: row, width: area.columns - labelWidth,
+                isFocused: isFocused)
+        case .choice(let label, let value, let isFocused, let isGrey):
+            let mark = isFocused ? ">" : " "
+            let text = "\(mark)\(label) \(value)"
+            let style: ThemeRole = isFocused ? .focus : isGrey ? .dim : .dialog
+            canvas.put(
+                text, style, column: area.column - 1, row: row, width: area.columns + 1, on: isFocused ? nil : .dialog)
+        case .rest(let text, let indent, let isFocused, let isGrey):
+            let area = Rect(column: area.column - 1, row: row, columns: area.columns + 1, rows: 1)
+            if isFocused { canvas.fill(area, .focus) }
+            let style: ThemeRole = isFocused ? .focus : isGrey ? .dim : .dialog
+            canvas.put(text, style, column: area.column + 1 + indent, row: row, on: isFocused ? nil : .dialog)
+        case .buttons(let buttons):
+            let width = buttons.reduce(-2) { $0 + TextWidth.of($1.0) + 4 + 2 }
+            var pen = area.column + max(0, area.columns - width)
+            for (label, isFocused, isEnabled) in buttons {
+                let role: ThemeRole = isFocused ? .focus : isEnabled ? .button : .dim
+                let text = isFocused ? "[ \(label) ]" : "  \(label)  "
+                pen += canvas.put(text, role, column: pen, row: row, on: isFocused ? nil : .button) + 2
+            }
+        case .empty: break
+        }
+    }
+
+    fileprivate var isText: Bool { if case .text = self { true } else { false } }
+
+    /// Whether it is a choice, or a part of one.
+    fileprivate var isChoice: Bool {
+        switch self {
+        case .choice, .rest: true
+        case .text, .field, .buttons, .empty: false
+        }
+    }
+}
+
+/// The name of the broker that a dialog is about, for its lower edge.
+package struct DialogBadge {
+    package let name: String
+    package let role: ThemeRole?
+
+    package init(_ name: String, role: ThemeRole?) { (self.name, self.role) = (name, role) }
+}
+
+extension Canvas {
+    /// The width to which a dialog wraps its sentences.
+    package var dialogWidth: Int { min(64, size.columns - 6) }
+
+    /// Draws a dialog in the middle, as large as its lines need. If its text does not fit, `page` chooses the part that
+    /// is shown, round the ends; nil if the dialog has no keys for that.
+    package mutating func putDialog(_ title: String, _ lines: [DialogLine], badge: DialogBadge? = nil, page: Int? = nil)
+    {
+        let inner = min(max(lines.map(\.width).max() ?? 0, TextWidth.of(title) + 4, 32), size.columns - 6)
+        let lines = lines.flatMap { $0.wrapped(width: inner) }
+        let height = min(lines.count + 2, size.rows - 2)
+        let area = Rect(
+            column: (size.columns - inner - 4) / 2, row: max(1, (size.rows - height) / 2), columns: inner + 4,
+            rows: height)
+        putBox(title, in: area, badge: badge)
+        var shown = DialogLine.fit(lines, rows: height - 2)
+        let (texts, places) = (lines.filter(\.isText), shown.indices.filter { shown[$0].isText })
+        if texts.count > places.count {
+            let hidden = texts.count - places.count
+            var text = " \(hidden) more \(hidden == 1 ? "line" : "lines") "
+            if let page, !places.isEmpty {
+                let pages = (texts.count + places.count - 1) / places.count
+                let number = (page % pages + pages) % pages
+                text = number == 0 ? " \(hidden) more: pgdn " : " page \(number + 1) of \(pages) "
+                for (place, line) in zip(places, (number * places.count)...) where number > 0 {
+                    shown[place] = line < texts.count ? texts[line] : .empty
+                }
+            }
+            put(text, .warning, column: area.column + 2, row: area.endRow - 1, on: .dialog)
+        }
+        for (place, line) in shown.enumerated() {
+            line.draw(in: Rect(column: area.column + 2, row: area.row + 1 + place, columns: inner, rows: 1), &self)
+        }
+    }
+
+    /// Dims the panel and draws an empty dialog. `hidden` is the number of lines that scrolling down would show.
+    package mutating func putBox(_ title: String, in area: Rect, hidden: Int = 0, badge: DialogBadge? = nil) {
+        // The header, the status message and the keys stay bright: they still tell the truth under a dialog.
+        let chrome = ChromeLayout(size)
+        restyle(Rect(size).top(chrome.status).below(chrome.tabs), .border)
+        let box = DialogBox(title: title, style: style(.dialog), titleStyle: style(.title, on: .dialog))
+        draw { _ = box.draw(into: &$0, area: area) }
+        let row = area.endRow - 1
+        if let badge {
+            let text = " on \(TextWidth.cutMiddle(badge.name, max(1, area.columns - 9))) "
+            let column = area.endColumn - 2 - TextWidth.of(text)
+            if let role = badge.role {
+                putBadge(text, role, column: column, row: row)
+            } else {
+                put(text, .title, column: column, row: row, on: .dialog)
+            }
+        }
+        if hidden > 0 { put(" \(hidden) more ", .key, column: area.column + 3, row: row, on: .dialog) }
+    }
+}

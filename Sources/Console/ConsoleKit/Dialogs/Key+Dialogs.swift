@@ -1,0 +1,57 @@
+package import WarrenTerminal
+
+extension Key {
+    /// The shortest name of the key: `^d`, `↑`, `esc`.
+    package var shortName: String {
+        switch self {
+        case .control(let letter): "^\(letter)"
+        case .up: "↑"
+        case .down: "↓"
+        case .left: "←"
+        case .right: "→"
+        default: name
+        }
+    }
+
+    /// The key with a ``shortName``; nil if there is none.
+    init?(shortName: String) {
+        let arrows: [Key] = [.up, .down, .left, .right]
+        guard let key = arrows.first(where: { $0.shortName == shortName }) ?? Key(name: shortName) else { return nil }
+        self = key
+    }
+
+    /// Whether it closes a menu without a choice.
+    package var closesMenu: Bool { self == .escape || self == "q" || self == .control("c") }
+
+    /// The line of a menu to which it moves the cursor, round the ends; nil if it is no key for that.
+    package func move(_ cursor: Int, inMenuOf count: Int) -> Int? {
+        switch self {
+        case .up, "k": (cursor + count - 1) % count
+        case .down, "j": (cursor + 1) % count
+        default: nil
+        }
+    }
+
+    /// The first line on the screen after this key, in a text of `count` lines of which `rows` are shown. Nil if the
+    /// key closes the text.
+    package func scroll(_ top: Int, rows: Int, count: Int) -> Int? {
+        if closesMenu || self == .enter { return nil }
+        let wanted =
+            switch self {
+            case .up, "k": top - 1
+            case .down, "j": top + 1
+            case .pageUp: top - rows
+            case .pageDown, " ": top + rows
+            case .home, "g": 0
+            case .end, "G": count
+            default: top
+            }
+        return max(0, min(wanted, count - rows))
+    }
+}
+
+extension Duration {
+    /// For this long after it has appeared, a dialog cannot be confirmed: the user has not read it yet, and the key
+    /// that opened it may still repeat. Keys that type, choose or move work at once.
+    package static let confirmDelay: Duration = .milliseconds(300)
+}

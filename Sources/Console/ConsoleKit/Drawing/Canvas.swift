@@ -1,0 +1,99 @@
+package import WarrenTerminal
+
+/// A frame to draw on in the roles of a theme.
+package struct Canvas {
+    package private(set) var frame: Frame
+    package let theme: Theme
+    package var size: Size { frame.size }
+
+    package init(_ size: Size, theme: Theme) {
+        self.theme = theme
+        frame = Frame(size, style: theme.style(.text))
+    }
+
+    /// Writes a text; returns the columns it takes.
+    @discardableResult
+    package mutating func put(
+        _ text: some StringProtocol, _ role: ThemeRole, column: Int, row: Int, width: Int? = nil,
+        on background: ThemeRole? = nil
+    ) -> Int {
+        frame.put(text, column: column, row: row, style: style(role, on: background), width: width)
+    }
+
+    /// Writes a text that ends before a column.
+    package mutating func put(
+        _ text: String, _ role: ThemeRole, endingAt end: Int, row: Int, on background: ThemeRole? = nil
+    ) {
+        put(text, role, column: end - TextWidth.of(text), row: row, on: background)
+    }
+
+    /// Writes a text in a column of a table; a longer text is cut in the middle.
+    package mutating func put(
+        _ text: String, _ role: ThemeRole, column: Int, row: Int, cell width: Int, alignsRight: Bool
+    ) {
+        let fitted = alignsRight ? TextWidth.padLeft(text, width) : TextWidth.cutMiddle(text, width)
+        put(fitted, role, column: column, row: row, width: width)
+    }
+
+    /// Writes a text with the two colours of a role swapped. So it has the contrast that the theme gives that role, and
+    /// stands out without colours too. Returns the columns it takes.
+    @discardableResult
+    package mutating func putBadge(_ text: String, _ role: ThemeRole, column: Int, row: Int) -> Int {
+        let plain = style(role)
+        // Only the terminal knows its own background, so the terminal has to swap that.
+        let swapped =
+            plain.background == .default
+            ? Style(foreground: plain.foreground, attributes: [.bold, .reverse])
+            : Style(foreground: plain.background, background: plain.foreground, attributes: .bold)
+        var width = 0
+        draw { width = $0.put(text, column: column, row: row, style: swapped) }
+        return width
+    }
+
+    /// Fills an area with blanks of a role.
+    package mutating func fill(_ area: Rect, _ role: ThemeRole) { frame.fill(area, style: theme.style(role)) }
+
+    /// Draws a line across the screen.
+    package mutating func rule(row: Int, _ role: ThemeRole = .rule) {
+        frame.fill(
+            Rect(column: 0, row: row, columns: size.columns, rows: 1), with: "─",
+            style: theme.style(role).on(theme.style(.rule).background))
+    }
+
+    /// Gives an area the look of a role, keeping its text.
+    package mutating func restyle(_ area: Rect, _ role: ThemeRole) {
+        let style = theme.style(role)
+        frame.restyle(area) { $0 = style }
+    }
+
+    /// Lets a widget draw.
+    package mutating func draw(_ body: (inout Frame) -> Void) { body(&frame) }
+
+    package func style(_ role: ThemeRole, on background: ThemeRole? = nil) -> Style {
+        let style = theme.style(role)
+        guard let background else { return style }
+        let behind = theme.style(background)
+        return style.on(behind.background).adding(behind.attributes.intersection(.reverse))
+    }
+}
+
+extension Theme {
+    /// How a role looks, for a frame.
+    package func style(_ role: ThemeRole) -> Style {
+        let look = self[role]
+        var attributes: Attributes = []
+        if look.isBold { attributes.insert(.bold) }
+        if look.isUnderlined { attributes.insert(.underline) }
+        if look.isFaint { attributes.insert(.dim) }
+        if look.isReversed { attributes.insert(.reverse) }
+        return Style(
+            foreground: look.foreground.color, background: look.background.color, attributes: attributes)
+    }
+}
+
+extension ThemeColor {
+    fileprivate var color: Color {
+        guard let namePlace else { return .rgb(red, green, blue) }
+        return namePlace == 0 ? .default : .indexed(UInt8(namePlace - 1))
+    }
+}

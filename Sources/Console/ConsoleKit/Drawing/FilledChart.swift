@@ -1,0 +1,63 @@
+package import WarrenTerminal
+
+/// One series as filled columns of any height, one value in each column, the newest at the right.
+///
+/// A value that is not provided is a blank, 0 is a faint base line, and every value above 0 is coloured.
+package struct FilledChart {
+    private static let levels: [Unicode.Scalar] = [" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"]
+
+    private let values: [Double?]
+    private let role: ThemeRole
+    /// The value at the upper edge.
+    package let top: Double
+
+    /// Charts that get the same `top` share a scale. Without one, the scale ends at a round number.
+    package init(_ values: [Double?], _ role: ThemeRole, top: Double? = nil) {
+        self.values = values
+        self.role = role
+        self.top = top ?? Self.roundTop(of: values)
+    }
+
+    /// The lowest round number that no value exceeds; at least 1.
+    package static func roundTop(of values: [Double?]) -> Double {
+        var highest = 1.0
+        for case let value? in values where value.isFinite { highest = max(highest, min(value, 1e15)) }
+        var power = 1.0
+        while power * 10 <= highest { power *= 10 }
+        let factors: [Double] = [1, 1.5, 2, 3, 4, 5, 6, 8]
+        return (factors.first { $0 * power >= highest } ?? 10) * power
+    }
+
+    /// Fills an area with the last values that fit.
+    package func draw(in area: Rect, on background: ThemeRole? = nil, _ canvas: inout Canvas) {
+        guard area.rows > 0, area.columns > 0 else { return }
+        let (filled, base) = (canvas.style(role, on: background), canvas.style(.border, on: background))
+        canvas.draw { frame in
+            for (place, value) in values.reversed().prefix(area.columns).enumerated() {
+                let (column, height) = (area.endColumn - 1 - place, height(of: value, steps: area.rows * 8))
+                for level in 0..<area.rows {
+                    let sign = Self.levels[min(max((height ?? 0) - level * 8, 0), 8)]
+                    frame.put(sign: sign, column: column, row: area.endRow - 1 - level, style: filled)
+                }
+                if height == 0 { frame.put(sign: "▁", column: column, row: area.endRow - 1, style: base) }
+            }
+        }
+    }
+
+    private func height(of value: Double?, steps: Int) -> Int? {
+        guard let value, value.isFinite else { return nil }
+        guard value > 0, top > 0 else { return 0 }
+        return max(1, Int((min(value / top, 1) * Double(steps)).rounded()))
+    }
+}
+
+extension Canvas {
+    /// Draws a ``FilledChart`` of one row. The sparklines of one column get the same `top`.
+    package mutating func putSparkline(
+        _ values: [Double?], _ role: ThemeRole, top: Double, column: Int, row: Int, width: Int,
+        on background: ThemeRole? = nil
+    ) {
+        let area = Rect(column: column, row: row, columns: width, rows: 1)
+        FilledChart(values, role, top: top).draw(in: area, on: background, &self)
+    }
+}

@@ -1,0 +1,97 @@
+package import WarrenTerminal
+
+/// A box with rounded corners, whose border says what is inside.
+///
+/// ```
+/// ╭─ Queues 7 ──────────── 2 ─╮
+/// │ the body                  │
+/// ╰───────────────── 7 of 7 ─╯
+/// ```
+///
+/// A narrow box leaves out the key first, then cuts the title.
+package struct TitledBox {
+    package var title: String
+    /// Follows the title: "7", "6 of 7".
+    package var count: String?
+    /// The key that opens the full panel, at the right of the upper border.
+    package var key: String?
+    /// At the right of the lower border.
+    package var note: String?
+    /// The box with the focus has a bright border.
+    package var isFocused: Bool
+    /// The look of the title where it tells a state, as a node's does.
+    package var titleRole: ThemeRole?
+    package var noteRole: ThemeRole
+
+    package init(
+        _ title: String, count: String? = nil, key: String? = nil, note: String? = nil, isFocused: Bool = false,
+        titleRole: ThemeRole? = nil, noteRole: ThemeRole = .dim
+    ) {
+        self.title = title
+        self.count = count
+        self.key = key
+        self.note = note
+        self.isFocused = isFocused
+        self.titleRole = titleRole
+        self.noteRole = noteRole
+    }
+
+    /// The part of a box that its body gets: without the border, and without one blank column on each side.
+    package static func inside(_ area: Rect) -> Rect { area.inset(columns: 2, rows: 1) }
+
+    /// Draws the border around an area and leaves the inside as it is.
+    package func drawBorder(in area: Rect, _ canvas: inout Canvas) {
+        guard area.columns >= 2, area.rows >= 2 else { return }
+        let line: ThemeRole = isFocused ? .focusBorder : .border
+        let (left, top, right, bottom) = (area.column, area.row, area.endColumn - 1, area.endRow - 1)
+        let edge = String(repeating: "─", count: area.columns - 2)
+        canvas.put("╭" + edge + "╮", line, column: left, row: top)
+        canvas.put("╰" + edge + "╯", line, column: left, row: bottom)
+        for row in (top + 1)..<bottom {
+            canvas.put("│", line, column: left, row: row)
+            canvas.put("│", line, column: right, row: row)
+        }
+        // A corner, a dash and a blank stand on each side of a text.
+        let room = area.columns - 6
+        guard room > 0 else { return }
+        let counted = count.map { $0 + " " } ?? ""
+        let name = TextWidth.cutMiddle(title, max(room / 2, room - TextWidth.of(counted)))
+        var pen = left + 2
+        if !name.isEmpty {
+            pen += canvas.put(" \(name) ", titleRole ?? (isFocused ? .title : .header), column: pen, row: top)
+        }
+        if pen + TextWidth.of(counted) < right { pen += canvas.put(counted, .dim, column: pen, row: top) }
+        if let key, pen + TextWidth.of(key) + 4 <= right { canvas.put(" \(key) ", .key, endingAt: right - 1, row: top) }
+        if let note, !note.isEmpty {
+            canvas.put(" \(TextWidth.cutEnd(note, room)) ", noteRole, endingAt: right - 1, row: bottom)
+        }
+    }
+}
+
+extension Canvas {
+    /// Writes texts into a border from a column on, with blanks around them, and cuts them before the corner of a box.
+    /// Returns the column after them.
+    @discardableResult
+    package mutating func putInBorder(_ parts: [(String, ThemeRole)], column: Int, row: Int, of box: Rect) -> Int {
+        var pen = column
+        for (text, role) in parts where pen + 6 < box.endColumn {
+            pen += put(" \(TextWidth.cutEnd(text, box.endColumn - pen - 4)) ", role, column: pen, row: row)
+        }
+        return pen
+    }
+
+    /// Writes the first text that fits at the right of a box's upper border, where nothing else is written.
+    package mutating func putInCorner(_ texts: [String], _ role: ThemeRole, of box: Rect) {
+        let end = box.endColumn - 2
+        let free = (box.column..<max(box.column, end)).reversed().prefix { frame[$0, box.row].text == "─" }.count
+        guard let text = texts.first(where: { TextWidth.of($0) + 2 <= free }), !text.isEmpty else { return }
+        put(" \(text) ", role, endingAt: end, row: box.row)
+    }
+
+    /// Draws a box, and lets `body` draw on a canvas that has the size and the origin of the box's inside.
+    package mutating func draw(_ box: TitledBox, in area: Rect, _ body: (inout Canvas) -> Void) {
+        box.drawBorder(in: area, &self)
+        let inside = TitledBox.inside(area)
+        if inside.columns > 0, inside.rows > 0 { draw(in: inside, body) }
+    }
+}

@@ -1,0 +1,81 @@
+package import WarrenPattern
+
+/// The part of a filter that a broker can apply itself: a text or a regular expression for names, ignoring letter case.
+package struct ServerNameFilter: Hashable, Sendable {
+    /// The text or the expression; empty lets everything pass.
+    package let text: String
+    /// Whether it is an expression.
+    package let isRegex: Bool
+
+    package init(text: String = "", isRegex: Bool = false) { (self.text, self.isRegex) = (text, isRegex) }
+}
+
+extension Filter {
+    /// The part of the filter for the server, which applies it to all names before it makes pages. Comparisons of
+    /// fields stay here, and so do expressions that are not ``Pattern/isPlain``.
+    ///
+    /// A single text is sent unchanged. Several terms become one expression of lookaheads, which RabbitMQ and
+    /// Warren understand.
+    package var serverPart: ServerNameFilter {
+        let terms = terms.filter(\.goesToServer)
+        if terms.count == 1, !terms[0].isInverse {
+            switch terms[0].test {
+            case .contains(let text): return ServerNameFilter(text: text)
+            case .matches(let pattern): return ServerNameFilter(text: pattern.portableText, isRegex: true)
+            case .field: break
+            }
+        }
+        guard !terms.isEmpty else { return ServerNameFilter() }
+        return ServerNameFilter(text: terms.reduce("^") { $0 + $1.lookahead }, isRegex: true)
+    }
+
+    /// Whether a part of the filter applies only to the loaded rows, so that the list must tell how many rows it
+    /// checked.
+    package var hasLocalPart: Bool { !terms.allSatisfy(\.goesToServer) }
+}
+
+extension FilterTerm {
+    /// Whether a server can apply it.
+    fileprivate var goesToServer: Bool {
+        switch test {
+        case .contains: true
+        case .matches(let pattern): pattern.isPlain
+        case .field: false
+        }
+    }
+
+    /// The term as a lookahead of a regular expression.
+    fileprivate var lookahead: String {
+        switch test {
+        case .contains(let text): "(?\(isInverse ? "!" : "=").*\(Self.escaped(text)))"
+        case .matches(let pattern): "(?\(isInverse ? "!" : "=").*(?:\(pattern.portableText)))"
+        case .field: ""
+        }
+    }
+
+    private static func escaped(_ text: String) -> String {
+        var result = ""
+        for character in text {
+            if #"\^$.|?*+()[]{}"#.contains(character) { result.append("\\") }
+            result.append(character)
+        }
+        return result
+    }
+}
+
+extension Pattern {
+    /// Whether a server may get the pattern, also as a part of a longer one. A plain pattern is fast: it has at most two
+    /// repetitions, and no repetition or choice inside a repeated group. It refers to no group, and has no verb, comment
+    /// or quotation, which could reach into the other parts.
+    package var isPlain: Bool { (try? Self.plain?.matches(portableText)) == true }
+
+    private static let plain = try? Pattern(
+        #"""
+        (?x) ^ (?: (?&once)*+ (?&unit) (?: [*+?] | \{[\d,]+\} ) [?+]?+ ){0,2} (?&once)*+ \z
+        (?(DEFINE)
+            (?<letter> \\[^1-9cgkQ] | \[ \^?+ \]?+ (?: \\[^cQ] | \[:\^?\w+:\] | [^\]\\] )*+ \] | [^\\\[()|*+?{] )
+            (?<unit> (?> (?&letter) | \( (?:\?:)? (?&letter)*+ \) ) )
+            (?<once> (?> (?&unit) | \( (?: \? (?: [:=!>] | <[=!] | [-ims]+[:)] ) )? | [)|] ) (?![*+?{]) )
+        )
+        """#)
+}

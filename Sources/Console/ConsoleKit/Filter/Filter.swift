@@ -1,0 +1,171 @@
+package import WarrenPattern
+
+/// A filter for a list, as typed after `/`: terms separated by spaces, all of which must hold.
+///
+/// ```
+/// orders            the name or a column of text contains it, ignoring case
+/// !test             none of them does
+/// ~^orders\.(eu|us) one of them matches the regular expression (PCRE2), ignoring case
+/// ready>1000        a field or the title of a column, with = != < <= > >= and numbers with k, M, G
+/// type=quorum       texts are compared whole, ignoring case
+/// "a = b"           quotes keep spaces and signs
+/// ```
+///
+/// `!` before any term inverts it. A value that the broker does not provide passes no comparison, inverted or not.
+package struct Filter<Item>: Sendable {
+    /// As typed.
+    package let text: String
+    let terms: [FilterTerm]
+    /// The values of the fields, followed by those of the columns.
+    private let compared: [Column<Item>.Value]
+    /// All terms as one function. Walking through generic arrays for each of 100,000 items took longer than the tests.
+    private let test: Test
+    private typealias Test = @Sendable (Item, inout Pattern.Budget) throws -> Bool
+
+    /// The filter that lets everything pass.
+    package init() { (text, terms, compared, test) = ("", [], [], { @Sendable _, _ in true }) }
+
+    /// Parses a filter for a list with these columns, shown or not. Without `searchesColumns`, a text is looked for
+    /// only in the ``Column/searched`` ones.
+    /// - Throws: If the text is no filter for these columns. The error tells what is wrong and where.
+    package init(_ text: String, columns: [Column<Item>], searchesColumns: Bool) throws(FilterError) {
+        self.text = text
+        let columns = text.isEmpty ? [] : columns.filter { $0.value != nil }
+        let fields = columns.filter { $0.field != nil }
+        let parser = FilterParser(
+            fields: fields.map { FilterParser.Field(names: $0.field.map { [$0.name] } ?? [], kind: $0.kind) },
+            columns: columns.map {
+                FilterParser.Field(
+                    names: [$0.title, $0.wholeTitle].flatMap(FilterParser.names(ofColumn:)), kind: $0.kind)
+            })
+        terms = try parser.terms(of: text)
+        let compared = (fields + columns).compactMap { $0.value }
+        let searched = columns.filter { $0.isSearched || searchesColumns && $0.isShown && $0.kind == .text }
+            .compactMap { $0.value }
+        self.compared = compared
+        test = Self.join(terms.map { Self.test($0, compared: compared, searched: searched) }[...], decidedBy: false)
+    }
+
+    /// Whether everything passes.
+    package var isEmpty: Bool { terms.isEmpty }
+
+    /// The text to look for, if that is the whole filter.
+    package var onlyText: (text: String, isInverse: Bool)? {
+        guard terms.count == 1, case .contains(let text) = terms[0].test else { return nil }
+        return (text, terms[0].isInverse)
+    }
+
+    /// Whether an item passes. The items of one list share a budget.
+    /// - Throws: If an expression reaches the limit of matching.
+    package func passes(_ item: Item, budget: inout Pattern.Budget) throws -> Bool { try test(item, &budget) }
+
+    /// The items that pass.
+    /// - Throws: If an expression reaches the limit of matching.
+    package func passing(_ items: [Item]) throws -> [Item] {
+        var budget = Pattern.Budget()
+        return try isEmpty ? items : items.filter { try passes($0, budget: &budget) }
+    }
+
+    /// Whether an item has a value for every field that the filter compares.
+    package func canJudge(_ item: Item) -> Bool {
+        terms.allSatisfy { if case .field(let place, _, _) = $0.test { compared[place](item) != nil } else { true } }
+    }
+
+    private static func test(_ term: FilterTerm, compared: [Column<Item>.Value], searched: [Column<Item>.Value]) -> Test
+    {
+        let isInverse = term.isInverse
+        func anyText(_ holds: @escaping @Sendable (String, inout Pattern.Budget) throws -> Bool) -> Test {
+            let tests = searched.map { value -> Test in
+                { if case .text(let text)? = value($0) { try holds(text, &$1) } else { false } }
+            }
+            let isFound = join(tests[...], decidedBy: true)
+            return { try isFound($0, &$1) != isInverse }
+        }
+        switch term.test {
+        case .contains(let needle): return anyText { text, _ in text.contains(ignoringCase: needle) }
+        case .matches(let pattern): return anyText { try pattern.matches($0, budget: &$1) }
+        case .field(let place, let comparison, let wanted):
+            let value = compared[place]
+            return { item, _ in value(item).map { comparison.holds($0, wanted) != isInverse } ?? false }
+        }
+    }
+
+    /// "Or" if one true test decides, "and" if one false test does. Halving keeps the calls shallow.
+    private static func join(_ tests: ArraySlice<Test>, decidedBy result: Bool) -> Test {
+        guard tests.count > 1 else { return tests.first ?? { @Sendable _, _ in !result } }
+        let first = join(tests.prefix(tests.count / 2), decidedBy: result)
+        let second = join(tests.dropFirst(tests.count / 2), decidedBy: result)
+        return { try first($0, &$1) == result ? result : second($0, &$1) }
+    }
+
+    /// The lines of the help about filters for these columns: the forms, then every field with its meaning.
+    package static func help(columns: [Column<Item>], searchesColumns: Bool) -> [(form: String, meaning: String)] {
+        let place = searchesColumns ? "the name or a column" : "the name"
+        let forms = [
+            ("text  !text", "\(place) contains the text; does not contain it"),
+            ("~regex", "\(place) matches the expression (PCRE), ignoring case"),
+            (
+                "field>1000",
+                "a field below, or a column's title; = != < <= > >=; numbers with k, M, G; terms joined by spaces"
+            ),
+        ]
+        return forms + columns.compactMap(\.field).map { ($0.name, $0.meaning) }
+    }
+}
+
+extension String {
+    fileprivate func contains(ignoringCase needle: String) -> Bool {
+        func lower(_ byte: UInt8) -> UInt8 { (65...90).contains(byte) ? byte + 32 : byte }
+        var (text, needle) = (self, needle)
+        // Nearly all names are ASCII, and comparing letters takes a tenth of a second for 100,000 of them.
+        let byBytes = text.withUTF8 { text in
+            needle.withUTF8 { needle -> Bool? in
+                guard text.reduce(0, |) | needle.reduce(0, |) < 128 else { return nil }
+                return (0..<Swift.max(0, text.count - needle.count + 1)).contains { start in
+                    needle.indices.allSatisfy { lower(text[start + $0]) == lower(needle[$0]) }
+                }
+            }
+        }
+        return byBytes ?? lowercased().contains(needle.lowercased())
+    }
+}
+
+/// One term of a filter.
+struct FilterTerm: Hashable, Sendable {
+    /// The condition of a term.
+    enum Test: Hashable, Sendable {
+        /// The name contains a text.
+        case contains(String)
+        /// The name matches an expression.
+        case matches(Pattern)
+        /// A field or a column, by its index in the fields followed by the columns, compared with a value.
+        case field(Int, FilterComparison, FilterValue)
+    }
+
+    /// Whether the condition must not hold.
+    var isInverse: Bool
+    var test: Test
+}
+
+extension FilterComparison {
+    /// Whether a value compares so with another. Values of different kinds never do; the parser refuses them.
+    func holds(_ value: FilterValue, _ wanted: FilterValue) -> Bool {
+        switch (value, wanted) {
+        case (.text(let value), .text(let wanted)):
+            let isEqual = value.lowercased() == wanted.lowercased()
+            return self == .equal ? isEqual : self == .notEqual ? !isEqual : false
+        case (.flag(let value), .flag(let wanted)):
+            return self == .equal ? value == wanted : self == .notEqual ? value != wanted : false
+        case (.number(let value), .number(let wanted)):
+            switch self {
+            case .equal: return value == wanted
+            case .notEqual: return value != wanted
+            case .less: return value < wanted
+            case .lessOrEqual: return value <= wanted
+            case .greater: return value > wanted
+            case .greaterOrEqual: return value >= wanted
+            }
+        default: return false
+        }
+    }
+}

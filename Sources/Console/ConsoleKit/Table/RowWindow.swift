@@ -1,0 +1,30 @@
+import WarrenTerminal
+
+/// The rows of a list that are on the screen: from `top` on, with the selected one among them.
+package struct RowWindow: Hashable, Sendable {
+    /// The first row on the screen.
+    package private(set) var top = 0
+    /// Whether the selected row keeps its line on the screen while others move around it.
+    package var keepsRowInPlace = false
+    /// The line of the screen that shows the selected row.
+    private var line: Int?
+
+    package init() {}
+
+    /// Forgets the line of the selected row, because the user has moved the selection.
+    package mutating func release() { line = nil }
+
+    /// Brings the selected row into the window.
+    package mutating func settle(cursor: Int, count: Int, height: Int) {
+        if keepsRowInPlace, let line {
+            top = max(0, min(cursor - line, count - height))
+        }
+        top = TableWidget.offset(previous: top, selected: cursor, visible: height, count: count)
+        if !keepsRowInPlace || line == nil { line = cursor - top }
+    }
+
+    /// The first row to show in a window of another height.
+    package func top(cursor: Int, count: Int, height: Int) -> Int {
+        TableWidget.offset(previous: top, selected: cursor, visible: height, count: count)
+    }
+}

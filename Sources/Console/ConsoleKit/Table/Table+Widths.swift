@@ -1,0 +1,143 @@
+import WarrenTerminal
+
+/// The widths of the columns. Room goes first to the columns that a screen of 80 shows, then to their whole words, then
+/// to further columns, and last to texts that would be cut.
+extension Table {
+    private static var standardWidth: Int { 80 }
+    /// A text does not push other columns out for more than this width.
+    private static var maxTextWidth: Int { 32 }
+    /// A column of states is no wider. It keeps its blanks, so that the table stands still when a state changes.
+    private static var stateWidth: Int { 8 }
+    private static var maxChartWidth: Int { 24 }
+    /// The most blanks that a column gets beyond its needs.
+    private static var maxPadding: Int { 3 }
+
+    func longest(_ index: Int) -> Int? { longestCells.map { $0.indices.contains(index) ? $0[index] : 0 } }
+
+    func widgetColumns(width: Int) -> [TableWidget.Column] {
+        let order = order
+        var widths = widthsWithWords(width: width)
+        var indented: [Int] = []
+        if longestCells != nil {
+            makeRoomForWholeTitles(&widths, width: width)
+            indented = shareSpareRoom(&widths, width: width)
+        }
+        var result = widgetColumns(widths, width: width, isNameFlexible: longestCells == nil)
+        for place in indented { result[place].indent = 1 }
+        for place in result.indices where wholeTitleWidth(order[place]) <= widths[place] - result[place].indent {
+            result[place].title = columns[order[place]].wholeTitle
+        }
+        return result
+    }
+
+    /// With the mark of the sort order, if the column has it.
+    private func wholeTitleWidth(_ index: Int) -> Int {
+        let column = columns[index]
+        return column.wholeTitle == column.title ? 0 : column.wholeTitle.count + (sort?.column == index ? 1 : 0)
+    }
+
+    private func widgetColumns(_ widths: [Int], width: Int, isNameFlexible: Bool = false) -> [TableWidget.Column] {
+        let dropsFromRight = showsAllColumns || chosen != nil
+        return order.enumerated().map { place, index in
+            let column = columns[index]
+            // A column as wide as the table has no room beside the others, so that the widget leaves it out.
+            let isLeftOut = width < column.layout.minTableWidth && !dropsFromRight && firstColumn == 0
+            let own = isLeftOut ? width : widths[place]
+            return TableWidget.Column(
+                column.title, width: column.isName && isNameFlexible ? .flexible(minimum: own) : .fixed(own),
+                alignment: column.alignsRight ? .right : .left,
+                priority: isLeftOut ? .max : column.isName ? 0 : dropsFromRight ? place + 1 : column.layout.priority,
+                isPinned: column.isName)
+        }
+    }
+
+    private func places(_ widths: [Int], width: Int) -> [Int] {
+        TableWidget(columns: widgetColumns(widths, width: width)).layout(width: width, scrolledBy: firstColumn)
+            .places.map(\.index)
+    }
+
+    private func spare(_ widths: [Int], _ places: [Int], width: Int) -> Int {
+        width - TableWidget.markerWidth + 1 - places.reduce(0) { $0 + widths[$1] + 1 }
+    }
+
+    private func widthsWithWords(width: Int) -> [Int] {
+        let (order, narrow) = (order, min(width, Self.standardWidth))
+        let isWide = width > Self.standardWidth
+        let least = order.map { columns[$0].layout.width(in: narrow) }
+        let essential = places(least, width: narrow)
+        var widths = order.map { columns[$0].layout.width(in: width) }
+        if let name = order.firstIndex(where: { columns[$0].isName }) {
+            let room = max(least[name] + spare(least, essential, width: narrow), isWide ? width / 2 - 20 : 0)
+            widths[name] = max(least[name], min(longest(order[name]) ?? widths[name], room))
+        }
+        let wanted = order.indices.map { place -> Int in
+            let (column, own) = (columns[order[place]], widths[place])
+            if column.isName { return own }
+            // A wide table keeps room for the mark of the sort order.
+            let head =
+                isWide && column.wholeTitle != column.title
+                ? column.wholeTitle.count + 1 : wholeTitleWidth(order[place])
+            guard column.holdsText, let longest = longest(order[place]) else {
+                return max(own, head)
+            }
+            // A narrow column keeps its width, so that the table stands still when a state changes.
+            let floor = isWide && own > 12 ? column.title.count + 1 : own
+            return max(floor, head, min(longest, max(own, Self.maxTextWidth)))
+        }
+        var spare = spare(widths, essential, width: width)
+        for place in order.indices.sorted(by: { wanted[$0] - widths[$0] < wanted[$1] - widths[$1] }) {
+            if essential.contains(place) {
+                guard wanted[place] - widths[place] <= max(0, spare) else { continue }
+                spare -= wanted[place] - widths[place]
+            } else if !isWide {
+                continue
+            }
+            widths[place] = wanted[place]
+        }
+        return widths
+    }
+
+    /// Gives the blanks that no cell of a text column needs to the heads that are still short, the smallest lack first.
+    private func makeRoomForWholeTitles(_ widths: inout [Int], width: Int) {
+        let (order, shown) = (order, places(widths, width: width))
+        var spare = max(0, spare(widths, shown, width: width))
+        var blanks = order.indices.map { place -> Int in
+            let (index, column) = (order[place], columns[order[place]])
+            guard shown.contains(place), column.holdsText, widths[place] > Self.stateWidth else { return 0 }
+            return max(0, widths[place] - max(longest(index) ?? 0, column.wholeTitle.count + 1))
+        }
+        let lacks = shown.map { ($0, wholeTitleWidth(order[$0]) - widths[$0]) }.filter { $0.1 > 0 }
+        for (place, lack) in lacks.sorted(by: { $0.1 < $1.1 }) where lack <= blanks.reduce(spare, +) {
+            widths[place] += lack
+            spare -= lack
+            while spare < 0, let giver = blanks.indices.max(by: { blanks[$0] < blanks[$1] }) {
+                (blanks[giver], widths[giver], spare) = (blanks[giver] - 1, widths[giver] - 1, spare + 1)
+            }
+        }
+    }
+
+    /// Returns the columns that got a blank at their left: a text that follows a figure would read as one with it.
+    private func shareSpareRoom(_ widths: inout [Int], width: Int) -> [Int] {
+        let (order, shown) = (order, places(widths, width: width))
+        var spare = max(0, spare(widths, shown, width: width))
+        /// The smallest lack first, so that one very long text does not take everything.
+        func widen(_ wanted: (Column<Item>, _ longest: Int, _ own: Int) -> Int) {
+            let lacks = shown.map { ($0, wanted(columns[order[$0]], longest(order[$0]) ?? 0, widths[$0]) - widths[$0]) }
+                .filter { $0.1 > 0 }.sorted { $0.1 < $1.1 }
+            for (count, (place, lack)) in lacks.enumerated() {
+                let extra = min(lack, spare / (lacks.count - count))
+                widths[place] += extra
+                spare -= extra
+            }
+        }
+        widen { column, longest, _ in column.isName ? longest : 0 }
+        let indented = zip(shown, shown.dropFirst())
+            .filter { columns[order[$0]].alignsRight && !columns[order[$1]].alignsRight }.prefix(spare).map(\.1)
+        spare -= indented.count
+        widen { _, longest, _ in longest }
+        widen { column, _, _ in column.layout.isChart ? Self.maxChartWidth : 0 }
+        widen { _, _, own in own + Self.maxPadding }
+        for place in indented { widths[place] += 1 }
+        return indented
+    }
+}

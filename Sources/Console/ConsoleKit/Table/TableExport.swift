@@ -1,0 +1,48 @@
+/// A list as a table for other programs: comma-separated values (RFC 4180) with exact numbers.
+package struct TableExport: Hashable, Sendable {
+    /// What it lists, for the file's name: "queues".
+    package var name: String
+    /// The heads of the columns.
+    package var heads: [String]
+    /// The rows, a cell for each column; empty if a value is not provided.
+    package var rows: [[String]]
+
+    package init(name: String, heads: [String], rows: [[String]]) {
+        (self.name, self.heads, self.rows) = (name, heads, rows)
+    }
+
+    /// The values of items in columns. The heads are their titles in lower case.
+    package init<Item>(name: String, columns: [Column<Item>], items: [Item]) {
+        self.init(
+            name: name, heads: columns.map { $0.title.lowercased() },
+            rows: items.map { item in columns.map { Self.exact($0.value?(item)) } })
+    }
+
+    /// The text of the file. Cells are quoted if necessary. A text that a spreadsheet would take for a formula gets an
+    /// apostrophe in front.
+    package var text: String {
+        var text = heads.map(Self.quoted).joined(separator: ",") + "\r\n"
+        for row in rows { text += row.map(Self.quoted).joined(separator: ",") + "\r\n" }
+        return text
+    }
+
+    private static func quoted(_ cell: String) -> String {
+        // A number may begin with a sign; any other text must not begin like a formula.
+        let isFormula = cell.first.map { "=+-@\t\r".contains($0) } ?? false
+        let safe = isFormula && Double(cell) == nil ? "'" + cell : cell
+        // Compare scalars: a line end of two letters is one character.
+        let needsQuotes = safe.unicodeScalars.contains { $0 == "," || $0 == "\"" || $0 == "\n" || $0 == "\r" }
+        return needsQuotes ? "\"" + safe.replacing("\"", with: "\"\"") + "\"" : safe
+    }
+
+    /// A value without rounding; empty if it is not provided.
+    private static func exact(_ value: FilterValue?) -> String {
+        switch value {
+        case .text(let text): text
+        case .flag(let flag): String(flag)
+        case .number(let number) where number.isFinite:
+            number == number.rounded() && abs(number) < 1e15 ? String(Int(number)) : String(number)
+        case .number, nil: ""
+        }
+    }
+}

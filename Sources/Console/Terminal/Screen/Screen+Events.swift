@@ -1,0 +1,97 @@
+import CWarrenNcurses
+import WarrenPOSIX
+
+extension Screen {
+    /// After this time without input, a paste ends even if its end was not received; milliseconds.
+    private static let pasteTimeout_ms: Int32 = 1_000
+    /// After this time without input, the rest of a key's sequence is no longer expected.
+    private static let sequenceTimeout = Duration.milliseconds(500)
+
+    /// Waits until there is input, a signal or a call of ``Waker/wake()``, at most for `timeout`, and returns all input
+    /// there is. The result is empty when the wait was ended by the waker or by time; `nil` waits without limit.
+    public func events(timeout: Duration? = nil) -> [InputEvent] {
+        assertOpen()
+        var sources = [
+            pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0),
+            pollfd(fd: waker.pipe.readEnd, events: Int16(POLLIN), revents: 0),
+            pollfd(fd: signals.pipe.readEnd, events: Int16(POLLIN), revents: 0),
+        ]
+        var limit = Self.milliseconds(timeout)
+        let isPasting = decoder.pasted != nil
+        if isPasting { limit = limit < 0 ? Self.pasteTimeout_ms : min(limit, Self.pasteTimeout_ms) }
+        let ready = signals.admitted { poll(&sources, 3, limit) }
+        // A signal may have come after the poll, or have interrupted it.
+        var events = signals.pipe.drain().compactMap { event(of: Int32($0)) }
+        if ready <= 0, events.isEmpty {
+            let quiet = ContinuousClock.now - lastInput
+            guard isPasting, ready == 0, quiet >= .milliseconds(Self.pasteTimeout_ms) else { return [] }
+            return decoder.endPaste().map { [$0] } ?? []
+        }
+
+        if sources[1].revents != 0 { waker.pipe.drain() }
+        if sources[0].revents != 0 {
+            if ContinuousClock.now - lastInput > Self.sequenceTimeout { decoder.dropSequence() }
+            lastInput = .now
+            takeInput(into: &events)
+            if isInputGone() { events.append(.terminate(signal: SIGHUP)) }
+        }
+        return events
+    }
+
+    private static func milliseconds(_ timeout: Duration?) -> Int32 {
+        guard let timeout else { return -1 }
+        let (seconds, attoseconds) = timeout.components
+        guard seconds >= 0 else { return 0 }
+        guard seconds < 1_000_000 else { return 1_000_000_000 }
+        // Round up: if the wait ended too early, the caller would only wait again.
+        return Int32(seconds * 1_000 + (attoseconds + 999_999_999_999_999) / 1_000_000_000_000_000)
+    }
+
+    private func event(of signal: Int32) -> InputEvent? {
+        switch signal {
+        case SIGWINCH: return refreshSize().map { .resize($0) }
+        case SIGTSTP: return .suspend
+        case SIGCONT:
+            retake()
+            return .resumed
+        default: return .terminate(signal: signal)
+        }
+    }
+
+    private func takeInput(into events: inout [InputEvent]) {
+        var value: wint_t = 0
+        while true {
+            let kind = wget_wch(inputPad, &value)
+            if kind == OK {
+                if let event = decoder.character(UInt32(value)) { events.append(event) }
+            } else if kind == KEY_CODE_YES {
+                let event = Int32(bitPattern: value) == KEY_MOUSE ? mouse() : decoder.code(Int32(bitPattern: value))
+                if let event { events.append(event) }
+            } else {
+                // Curses has waited for more after an Escape.
+                events += decoder.pause()
+                return
+            }
+        }
+    }
+
+    private func mouse() -> InputEvent? {
+        var report = MEVENT()
+        guard getmouse(&report) == OK, decoder.pasted == nil else { return nil }
+        let state = UInt32(truncatingIfNeeded: report.bstate)
+        let buttons: [(mask: UInt32, button: MouseEvent.Button)] = [
+            (warren_wheel_up, .wheelUp), (warren_wheel_down, .wheelDown), (warren_left_pressed, .left),
+            (warren_middle_pressed, .middle), (warren_right_pressed, .right), (warren_released, .release),
+        ]
+        guard let button = buttons.first(where: { state & $0.mask != 0 })?.button else { return nil }
+        return .mouse(MouseEvent(column: Int(report.x), row: Int(report.y), button: button))
+    }
+
+    /// Whether the terminal is gone: `poll` reports input, but there is none to read.
+    private func isInputGone() -> Bool {
+        var source = pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0)
+        guard poll(&source, 1, 0) > 0 else { return false }
+        if Int32(source.revents) & (POLLHUP | POLLERR | POLLNVAL) != 0 { return true }
+        return warren_bytes_waiting(STDIN_FILENO) <= 0
+    }
+}

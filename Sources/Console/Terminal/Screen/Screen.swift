@@ -1,0 +1,325 @@
+import CWarrenNcurses
+import WarrenPOSIX
+
+/// The terminal: shows frames and reads input.
+///
+/// ```swift
+/// Screen.blockSignals()                       // first thing in main
+/// let waker = try Waker()                     // jobs call waker.wake() from any thread
+/// let screen = try Screen(options: .init(logPath: "/tmp/console.log"), waker: waker)
+/// defer { screen.close() }
+/// while running {
+///     screen.draw(render(state, screen.size))
+///     for event in screen.events(timeout: .seconds(1)) { update(&state, event) }
+/// }
+/// ```
+///
+/// A screen belongs to the thread that opened it; a call from another thread traps. While it is open, standard output
+/// and error go to the log file. ``close()`` restores the terminal, and so do `exit` and a trap.
+public final class Screen {
+    /// How a screen is opened.
+    public struct Options: Sendable {
+        /// Where standard output and error go while the screen is open, as a file of mode 0600; `nil` discards them.
+        public var logPath: String?
+        /// Whether clicks and the wheel are reported (the terminal's own selection then needs Shift).
+        public var hasMouse: Bool
+        /// The colours to use at most; `nil` leaves it to the terminal and `NO_COLOR`.
+        public var colorDepth: ColorDepth?
+        /// The message that is printed if the process ends on a trap, after the terminal was restored.
+        public var trapMessage: String
+
+        /// Options.
+        public init(
+            logPath: String? = nil, hasMouse: Bool = true, colorDepth: ColorDepth? = nil,
+            trapMessage: String = "The console crashed; the terminal has been restored.\n"
+        ) {
+            self.logPath = logPath
+            self.hasMouse = hasMouse
+            self.colorDepth = colorDepth
+            self.trapMessage = trapMessage
+        }
+    }
+
+    /// How long to wait after Escape for the rest of a key's sequence, in milliseconds.
+    static let escapeDelay_ms: Int32 = 25
+
+    /// The terminal's extent.
+    public internal(set) var size: Size
+    /// The colours in use.
+    public let colorDepth: ColorDepth
+    /// What the terminal can draw beyond letters: choose a chart's drawing by it. Other glyphs in a frame are replaced.
+    public let glyphs: GlyphSet
+
+    let waker: Waker
+    let signals: Signals
+    let inputPad: UnsafeMutablePointer<WINDOW>
+    /// When the last input came.
+    var lastInput = ContinuousClock.now
+    var decoder = KeyDecoder()
+    var shown: Frame?
+    var pairs: ColorPairs
+    private let owner = pthread_self()
+    private let handle: OpaquePointer
+    private let output: UnsafeMutablePointer<FILE>
+    private let streams: StreamRedirection
+    private let hasMouse: Bool
+    private var isOpen = true
+
+    /// Blocks the signals that a screen turns into events. Call it before any thread starts, because threads inherit
+    /// the signal mask: if another thread took such a signal, the process would end without restoring the terminal.
+    ///
+    /// Child processes inherit it too: reset their signal mask when starting them.
+    public static func blockSignals() {
+        var set = Signals.all
+        pthread_sigmask(SIG_BLOCK, &set, nil)
+    }
+
+    /// Unblocks the signals on this thread, for a process that has closed its screen but not ended yet: nothing else
+    /// handles them then.
+    public static func unblockSignals() {
+        var set = Signals.all
+        pthread_sigmask(SIG_UNBLOCK, &set, nil)
+    }
+
+    /// Whether standard input and output are a terminal, so that a screen can be opened at all.
+    public static var isAvailable: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1 }
+
+    /// Opens the screen on standard input and output. ``blockSignals()`` must have been called.
+    public init(options: Options = Options(), waker: Waker) throws(ScreenError) {
+        precondition(Signals.areBlocked, "Screen.blockSignals() comes first")
+        let term = try Self.checkTerminal()
+        setlocale(LC_ALL, "")
+        glyphs = GlyphSet.best(term: term, isUTF8: Self.isUTF8)
+
+        self.waker = waker
+        signals = try Signals()
+        do {
+            streams = try StreamRedirection(logPath: options.logPath)
+        } catch {
+            signals.restore()
+            throw error
+        }
+        var settings = termios()
+        tcgetattr(STDIN_FILENO, &settings)
+        guard let file = fdopen(dup(streams.terminal), "w"), let screen = Self.startCurses(term, file),
+            let pad = newpad(1, 1)
+        else {
+            streams.closeAll()
+            signals.restore()
+            throw .unknownTerm(term)
+        }
+        (output, handle, inputPad) = (file, screen, pad)
+        // While the mouse is on, GNU screen 4.9 holds an Escape back until the next key, and the two then read as Alt
+        // and that key (findings/screen-holds-escape.sh). Escape closes every dialog, so there the mouse stays off.
+        let isInScreen = Self.variable("STY")?.isEmpty == false || term.hasPrefix("screen.")
+        hasMouse = options.hasMouse && !isInScreen && warren_capability("kmous") != nil
+        colorDepth = Self.startColors(limit: options.colorDepth)
+        pairs = ColorPairs(depth: colorDepth)
+        size = Size(columns: Int(warren_columns()), rows: Int(warren_lines()))
+        EmergencyRestore.prepare(
+            streams: streams, output: fileno(file), settings: settings, sequence: TerminalSequences.leave(),
+            message: options.trapMessage)
+        streams.apply()
+        Self.startInput(pad, hasMouse: hasMouse)
+        takeTerminal()
+    }
+
+    deinit {
+        // The owner should have closed the screen. Here the thread is unknown, so do only what is safe in a signal
+        // handler.
+        if isOpen { EmergencyRestore.restoreNow() }
+        signals.restore()
+    }
+
+    /// Restores the terminal. The screen cannot be used afterwards; closing it again does nothing.
+    public func close() {
+        assertOwner()
+        guard isOpen else { return }
+        isOpen = false
+        leaveTerminal()
+        EmergencyRestore.dismiss()
+        delwin(inputPad)
+        delscreen(handle)
+        fclose(output)
+        streams.closeAll()
+        signals.restore()
+    }
+
+    /// Restores the terminal and stops the process as ctrl-z does. When the process continues, the last frame is drawn
+    /// again. Ask the user first if clients depend on this process.
+    public func suspend() { withoutScreen(Signals.stop) }
+
+    /// Restores the terminal for another program, such as an editor, and then draws the last frame again. A ctrl-c
+    /// meanwhile is meant for that program.
+    public func lend<Value>(to work: () -> Value) -> Value {
+        Signals.droppingTyped { withoutScreen(work) }
+    }
+
+    private func withoutScreen<Value>(_ work: () -> Value) -> Value {
+        assertOpen()
+        leaveTerminal()
+        defer {
+            takeTerminal()
+            refreshSize()
+            redraw()
+        }
+        return work()
+    }
+
+    /// What became of a text for the clipboard. Terminals do not report whether they took it.
+    public enum CopyResult: Hashable, Sendable {
+        /// The terminal has got the text.
+        case sent
+        /// A multiplexer on another machine has got the text, and passes it on only if it is set up to.
+        case sentToMultiplexer
+        /// This kind of terminal has no clipboard, or the text is too long.
+        case impossible
+    }
+
+    /// Sends a text to the terminal's clipboard.
+    public func copy(_ text: String) -> CopyResult {
+        assertOpen()
+        let (term, isInScreen) = (Self.variable("TERM") ?? "", Self.variable("STY")?.isEmpty == false)
+        guard !["linux", "dumb", "vt"].contains(where: term.hasPrefix),
+            let bytes = TerminalSequences.copy(text, throughScreen: isInScreen)
+        else { return .impossible }
+        TerminalSequences.write(bytes, to: streams.terminal)
+        return !isInScreen && ["tmux", "screen"].contains(where: term.hasPrefix) ? .sentToMultiplexer : .sent
+    }
+
+    /// Rings the terminal's bell. A terminal may flash or mark its tab instead.
+    public func ringBell() {
+        assertOpen()
+        TerminalSequences.write([0x07], to: streams.terminal)
+    }
+
+    /// Draws the whole frame again, as ctrl-l does, after another program has written on the terminal.
+    public func redraw() {
+        assertOpen()
+        warren_clear_on_next_draw()
+        let frame = shown
+        shown = nil
+        draw(frame ?? Frame(size))
+    }
+
+    /// Takes over the terminal again after the process was stopped from outside and continued: the shell has changed
+    /// the terminal in between.
+    func retake() {
+        endwin()
+        takeTerminal()
+        refreshSize()
+        redraw()
+    }
+
+    /// Reads the terminal's size. Returns it if it has changed.
+    @discardableResult
+    func refreshSize() -> Size? {
+        var (columns, rows) = (Int32(), Int32())
+        guard warren_window_size(streams.terminal, &columns, &rows) == 1 else { return nil }
+        let new = Size(columns: Int(columns), rows: Int(rows))
+        guard new != size else { return nil }
+        resizeterm(Int32(new.rows), Int32(new.columns))
+        // Terminals differ in how they move their content when they are resized, so draw everything again.
+        warren_clear_on_next_draw()
+        shown = nil
+        size = new
+        return new
+    }
+
+    func assertOwner() {
+        precondition(pthread_equal(owner, pthread_self()) != 0, "a screen belongs to the thread that opened it")
+    }
+
+    func assertOpen() {
+        assertOwner()
+        precondition(isOpen, "the screen is closed")
+    }
+
+    private func takeTerminal() {
+        EmergencyRestore.arm(true)
+        streams.apply()
+        // The first refresh after endwin() brings back curses' settings and the alternate screen.
+        doupdate()
+        TerminalSequences.write(TerminalSequences.pasteOn, to: streams.terminal)
+        if hasMouse { TerminalSequences.write(TerminalSequences.wideMouseOn, to: streams.terminal) }
+    }
+
+    private func leaveTerminal() {
+        TerminalSequences.write(TerminalSequences.pasteOff, to: streams.terminal)
+        if hasMouse { TerminalSequences.write(TerminalSequences.wideMouseOff, to: streams.terminal) }
+        curs_set(1)
+        endwin()
+        streams.undo()
+        EmergencyRestore.arm(false)
+    }
+
+    /// The descriptions to try for a `TERM`, in this order. New terminals such as Ghostty and kitty understand xterm's
+    /// sequences, and most machines lack their own descriptions.
+    static func descriptions(for term: String) -> [String] {
+        let family = ["tmux", "screen"].contains(where: term.hasPrefix) ? "screen" : "xterm"
+        return [term, family + "-256color", family, "vt100"]
+    }
+
+    /// The terminal description to use.
+    ///
+    /// - Throws: If the terminal cannot show a screen.
+    private static func checkTerminal() throws(ScreenError) -> String {
+        if isatty(STDIN_FILENO) != 1 { throw .notATerminal(stream: "standard input") }
+        if isatty(STDOUT_FILENO) != 1 { throw .notATerminal(stream: "standard output") }
+        guard let value = getenv("TERM"), value.pointee != 0 else { throw .missingTerm }
+        let named = String(cString: value)
+        var result: Int32 = 0
+        guard let term = descriptions(for: named).first(where: { setupterm($0, STDOUT_FILENO, &result) == OK }) else {
+            throw .unknownTerm(named)
+        }
+        if warren_capability("cup") == nil { throw .tooSimple(term) }
+        let wanted = ColorDepth.directTerm(
+            for: term, colorTerm: variable("COLORTERM"), noColor: variable("NO_COLOR"))
+        guard let wanted else { return term }
+        // If the description with direct colours is not installed, use the terminal's own.
+        if setupterm(wanted, STDOUT_FILENO, &result) == OK, tigetflag("RGB") > 0 { return wanted }
+        setupterm(term, STDOUT_FILENO, &result)
+        return term
+    }
+
+    private static var isUTF8: Bool { nl_langinfo(Int32(CODESET)).map { String(cString: $0) } == "UTF-8" }
+
+    /// Starts curses in a UTF-8 locale. If curses starts in another one, it sends a run of one character as `rep`, which
+    /// mosh and screen drop: 1000000 becomes 10. The frames stay in ASCII, and input is read in the user's locale.
+    private static func startCurses(_ term: String, _ output: UnsafeMutablePointer<FILE>) -> OpaquePointer? {
+        let own = setlocale(LC_CTYPE, nil).map { String(cString: $0) } ?? "C"
+        defer { setlocale(LC_CTYPE, own) }
+        for name in ["C.UTF-8", "en_US.UTF-8"] where !isUTF8 { setlocale(LC_CTYPE, name) }
+        return warren_newterm(term, output)
+    }
+
+    private static func variable(_ name: String) -> String? { getenv(name).map { String(cString: $0) } }
+
+    private static func startColors(limit: ColorDepth?) -> ColorDepth {
+        guard has_colors() else { return .mono }
+        start_color()
+        use_default_colors()
+        let noColor = variable("NO_COLOR")
+        let depth = ColorDepth.of(
+            colors: Int(warren_colors()), isDirect: tigetflag("RGB") > 0, noColor: limit == nil ? noColor : nil)
+        return min(depth, limit ?? .direct)
+    }
+
+    private static func startInput(_ pad: UnsafeMutablePointer<WINDOW>, hasMouse: Bool) {
+        raw()
+        noecho()
+        nonl()
+        set_escdelay(escapeDelay_ms)
+        // Reading through a pad never refreshes the screen, as reading through any other window does (curs_getch(3X)).
+        nodelay(pad, true)
+        keypad(pad, true)
+        define_key("\u{1B}[200~", KeyDecoder.pasteStart)
+        define_key("\u{1B}[201~", KeyDecoder.pasteEnd)
+        if hasMouse {
+            mouseinterval(0)
+            mousemask(mmask_t(warren_all_mouse_events), nil)
+        }
+        leaveok(warren_stdscr(), false)
+        def_prog_mode()
+    }
+}

@@ -1,0 +1,38 @@
+import WarrenPOSIX
+
+/// A pipe by which another thread or a signal handler ends a `poll`. Neither end blocks.
+final class SelfPipe: Sendable {
+    let readEnd: Int32
+    let writeEnd: Int32
+
+    init() throws(ScreenError) {
+        var ends: [Int32] = [0, 0]
+        guard pipe(&ends) == 0 else { throw .system(call: "pipe", code: errno) }
+        for end in ends {
+            _ = fcntl(end, F_SETFD, FD_CLOEXEC)
+            _ = fcntl(end, F_SETFL, O_NONBLOCK)
+        }
+        (readEnd, writeEnd) = (ends[0], ends[1])
+    }
+
+    deinit {
+        close(readEnd)
+        close(writeEnd)
+    }
+
+    /// Writes a byte. Safe in a signal handler. The write fails only if the pipe is full, and then `poll` ends anyway.
+    static func send(_ byte: UInt8, to writeEnd: Int32) {
+        var byte = byte
+        let interrupted = errno
+        _ = write(writeEnd, &byte, 1)
+        errno = interrupted
+    }
+
+    /// Takes all bytes out of the pipe.
+    @discardableResult
+    func drain() -> [UInt8] {
+        var (bytes, chunk) = ([UInt8](), [UInt8](repeating: 0, count: 256))
+        while case let count = read(readEnd, &chunk, 256), count > 0 { bytes += chunk[..<count] }
+        return bytes
+    }
+}

@@ -1,0 +1,87 @@
+import CWarrenNcurses
+import WarrenPOSIX
+
+/// The signals a screen takes as events.
+///
+/// All threads block them. Only the screen's thread lets them in, and only while it waits; the handler then writes the
+/// signal's number to a pipe. So a signal interrupts no other system call.
+final class Signals {
+    static let handled = [SIGWINCH, SIGTSTP, SIGCONT, SIGTERM, SIGHUP, SIGINT, SIGQUIT]
+
+    /// The pipe of the open screen, for the handler.
+    private nonisolated(unsafe) static var writeEnd: Int32 = -1
+
+    let pipe: SelfPipe
+    private var formerActions: [(signal: Int32, action: sigaction)] = []
+
+    /// Installs the handlers. Call it before curses starts, which otherwise installs its own.
+    init() throws(ScreenError) {
+        pipe = try SelfPipe()
+        Self.writeEnd = pipe.writeEnd
+        for signal in Self.handled {
+            var former = sigaction()
+            warren_handle_signal(signal, { SelfPipe.send(UInt8($0), to: Signals.writeEnd) }, &former)
+            formerActions.append((signal, former))
+        }
+    }
+
+    /// Gives the signals their former actions back.
+    func restore() {
+        while var former = formerActions.popLast() { warren_restore_signal(former.signal, &former.action) }
+    }
+
+    /// Runs a wait that includes the pipe. A signal that came before is written to the pipe first.
+    func admitted<Value>(during wait: () -> Value) -> Value {
+        Screen.unblockSignals()
+        defer { Screen.blockSignals() }
+        return wait()
+    }
+
+    static var all: sigset_t { mask(of: handled) }
+
+    static func mask(of signals: [Int32]) -> sigset_t {
+        var set = sigset_t()
+        sigemptyset(&set)
+        for signal in signals { sigaddset(&set, signal) }
+        return set
+    }
+
+    /// Whether this thread has all of them blocked.
+    static var areBlocked: Bool {
+        var blocked = sigset_t()
+        pthread_sigmask(SIG_BLOCK, nil, &blocked)
+        return handled.allSatisfy { sigismember(&blocked, $0) == 1 }
+    }
+
+    /// Runs work while the signals that keys send are meant for another program on this terminal.
+    ///
+    /// Blocking them is not enough: the thread on which swift-subprocess 1.0 waits for programs lets all signals in.
+    static func droppingTyped<Value>(during work: () -> Value) -> Value {
+        // The other program would inherit SIG_IGN, but no handler.
+        let formers = [SIGINT, SIGQUIT, SIGTSTP].map { number in
+            var former = sigaction()
+            warren_handle_signal(number, { _ in }, &former)
+            return (number, former)
+        }
+        defer {
+            for (number, var former) in formers {
+                // A pending signal that is set to be ignored is discarded (POSIX, sigaction).
+                signal(number, SIG_IGN)
+                warren_restore_signal(number, &former)
+            }
+        }
+        return work()
+    }
+
+    /// Stops the process and its job, as the terminal does for ctrl-z. Returns when the process continues.
+    static func stop() {
+        var handler = sigaction()
+        warren_default_signal(SIGTSTP, &handler)
+        defer { warren_restore_signal(SIGTSTP, &handler) }
+        var stop = mask(of: [SIGTSTP])
+        kill(0, SIGTSTP)
+        // All threads block the signal, so it is pending. Unblocking it on this thread stops the whole process.
+        pthread_sigmask(SIG_UNBLOCK, &stop, nil)
+        pthread_sigmask(SIG_BLOCK, &stop, nil)
+    }
+}

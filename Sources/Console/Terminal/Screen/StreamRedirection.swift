@@ -1,0 +1,45 @@
+import CWarrenNcurses
+import WarrenPOSIX
+
+/// Redirects standard output and error to a log file, so that no library writes over the screen.
+struct StreamRedirection {
+    /// The terminal, for the screen itself.
+    let terminal: Int32
+    private let errors: Int32
+    private let log: Int32
+
+    /// Duplicates both streams and opens the log; ``apply()`` redirects them.
+    init(logPath: String?) throws(ScreenError) {
+        log = open(logPath ?? "/dev/null", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
+        if log < 0 { throw .system(call: "open(\(logPath ?? "/dev/null"))", code: errno) }
+        terminal = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3)
+        errors = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3)
+        if terminal < 0 || errors < 0 {
+            let code = errno
+            closeAll()
+            throw .system(call: "dup", code: code)
+        }
+    }
+
+    /// Redirects both streams to the log.
+    func apply() {
+        fflush(nil)
+        dup2(log, STDOUT_FILENO)
+        dup2(log, STDERR_FILENO)
+    }
+
+    /// Restores both streams. Safe in a signal handler.
+    func undo() {
+        dup2(terminal, STDOUT_FILENO)
+        dup2(errors, STDERR_FILENO)
+    }
+
+    /// Redirects the screen's own output to the log, because other threads still run for a moment after a trap. Safe in
+    /// a signal handler.
+    func silence(_ screen: Int32) { dup2(log, screen) }
+
+    /// Closes the duplicated streams and the log.
+    func closeAll() {
+        for descriptor in [terminal, errors, log] where descriptor >= 0 { close(descriptor) }
+    }
+}

@@ -1,0 +1,78 @@
+import CWarrenNcurses
+import WarrenPOSIX
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+/// The few sequences curses does not send itself.
+enum TerminalSequences {
+    /// Bracketed paste (xterm control sequences, mode 2004): pasted text comes between brackets.
+    static let pasteOn = Array("\u{1B}[?2004h".utf8)
+    static let pasteOff = Array("\u{1B}[?2004l".utf8)
+
+    /// Mouse reports in decimal numbers (mode 1006). The descriptions of tmux and screen ask only for the old protocol,
+    /// which ends at column 223.
+    static let wideMouseOn = Array("\u{1B}[?1006h".utf8)
+    static let wideMouseOff = Array("\u{1B}[?1006l".utf8)
+
+    /// Restores the terminal for the shell without curses: mouse and paste reports off, plain letters, cursor visible,
+    /// keypad and screen as before.
+    static func leave() -> [UInt8] {
+        var bytes = pasteOff
+        if capability("kmous") != nil {
+            for mode in [1000, 1002, 1003, 1006] { bytes += Array("\u{1B}[?\(mode)l".utf8) }
+        }
+        for name in ["sgr0", "op", "cnorm", "rmkx", "rmcup"] { bytes += capability(name) ?? [] }
+        return bytes + Array("\r\n".utf8)
+    }
+
+    /// Copies a text to the terminal's clipboard (xterm control sequences, OSC 52); nil if it is longer than terminals
+    /// accept. GNU screen passes the request on only inside a short control string.
+    static func copy(_ text: String, throughScreen: Bool = false) -> [UInt8]? {
+        let limit = throughScreen ? 740 : 74_994
+        let encoded = Data(text.utf8).base64EncodedData()
+        guard encoded.count <= limit else { return nil }
+        let request = Array("\u{1B}]52;c;".utf8) + Array(encoded) + [0x07]
+        return throughScreen ? Array("\u{1B}P".utf8) + request + Array("\u{1B}\\".utf8) : request
+    }
+
+    /// Writes all bytes directly. The order is right, because curses' buffer is empty between two refreshes.
+    static func write(_ bytes: [UInt8], to descriptor: Int32) {
+        bytes.withUnsafeBytes { buffer in
+            var rest = buffer[...]
+            while !rest.isEmpty {
+                let count = WarrenPOSIX.write(
+                    descriptor, UnsafeRawBufferPointer(rebasing: rest).baseAddress, rest.count)
+                if count < 0, errno == EINTR { continue }
+                // The terminal is gone: the next poll reports it.
+                if count <= 0 { return }
+                rest = rest.dropFirst(count)
+            }
+        }
+    }
+
+    /// A string capability without its padding, `$<…>` (terminfo(5)).
+    private static func capability(_ name: String) -> [UInt8]? {
+        guard let value = warren_capability(name) else { return nil }
+        return withoutPadding(Array(String(cString: value).utf8))
+    }
+
+    static func withoutPadding(_ bytes: [UInt8]) -> [UInt8] {
+        var result: [UInt8] = []
+        var rest = bytes[...]
+        while let byte = rest.first {
+            if byte == UInt8(ascii: "$"), rest.dropFirst().first == UInt8(ascii: "<"),
+                let end = rest.firstIndex(of: UInt8(ascii: ">"))
+            {
+                rest = rest[(end + 1)...]
+            } else {
+                result.append(byte)
+                rest = rest.dropFirst()
+            }
+        }
+        return result
+    }
+}

@@ -1,0 +1,94 @@
+package import WarrenManagementModel
+
+extension BrokerSnapshot {
+    /// The broker that a file of definitions would make. Its defaults are those of the RabbitMQ that wrote the file, or
+    /// else of RabbitMQ 4.3. With `vhost` it has only that vhost; items that name no vhost are in it, or else in "/".
+    package init(_ definitions: BrokerDefinitions, file: String, vhost only: String? = nil) {
+        let mirrors = definitions.policies?.contains { $0.definition["ha-mode"] != nil } == true
+        let version = definitions.rabbitVersion ?? (mirrors ? "3.13" : "4.3")
+        self.init(source: file, broker: EndpointCapabilities(product: .rabbitMQ, version: version))
+        isLive = false
+        let unnamed = only ?? "/"
+        readPolicies(definitions, unnamed: unnamed)
+        if let only { policies.removeAll { $0.vhost !== only } }
+        let index = PolicyIndex(policies, on: broker)
+        let defaults = Dictionary((definitions.vhosts ?? []).map { ($0.name.exact, $0.defaultQueueType) }) { $1 }
+        queues = (definitions.queues ?? []).map { declared in
+            var queue = QueueInfo(vhost: declared.vhost ?? unnamed, name: declared.name)
+            (queue.durable, queue.autoDelete, queue.arguments) = (
+                declared.durable, declared.autoDelete, declared.arguments
+            )
+            let usual = declared.durable && !declared.autoDelete ? defaults[queue.vhost.exact] ?? nil : nil
+            queue.type = declared.arguments["x-queue-type"]?.stringValue ?? declared.type ?? usual ?? "classic"
+            queue.policy = index.matching(queue.id, PolicySubject(queueType: queue.type))?.name
+            return queue
+        }
+        exchanges = (definitions.exchanges ?? []).map { declared in
+            var exchange = ExchangeInfo(vhost: declared.vhost ?? unnamed, name: declared.name)
+            (exchange.type, exchange.durable, exchange.arguments) = (
+                declared.type, declared.durable, declared.arguments
+            )
+            (exchange.autoDelete, exchange.internal) = (declared.autoDelete, declared.internal)
+            exchange.policy = index.matching(exchange.id, .exchange)?.name
+            return exchange
+        }
+        bindings = (definitions.bindings ?? []).map {
+            BindingInfo(
+                vhost: $0.vhost ?? unnamed, source: $0.source, destination: $0.destination,
+                destinationType: $0.destinationType, routingKey: $0.routingKey, arguments: $0.arguments)
+        }
+        // A shovel that reads from an exchange binds a queue of its own when it starts.
+        for shovel in definitions.parameters ?? [] where shovel.component == "shovel" {
+            guard case .object(let fields) = shovel.value, let source = fields["src-exchange"]?.stringValue else {
+                continue
+            }
+            bindings.append(
+                BindingInfo(
+                    vhost: shovel.vhost ?? unnamed, source: source, destination: "of the shovel \(shovel.name)",
+                    routingKey: fields["src-exchange-key"]?.stringValue ?? ""))
+        }
+        addStandardExchanges()
+        leftOut = index.leftOut
+        guard let only else { return }
+        queues.removeAll { $0.vhost !== only }
+        exchanges.removeAll { $0.vhost !== only }
+    }
+
+    private mutating func readPolicies(_ definitions: BrokerDefinitions, unnamed: String) {
+        policies = (definitions.policies ?? []).map {
+            PolicyInfo(
+                vhost: $0.vhost ?? unnamed, name: $0.name, pattern: $0.pattern, appliesTo: $0.appliesTo ?? "all",
+                priority: $0.priority ?? 0, definition: $0.definition)
+        }
+        for parameter in definitions.parameters ?? [] where parameter.component == "operator_policy" {
+            guard case .object(let fields) = parameter.value, let pattern = fields["pattern"]?.stringValue,
+                case .object(let definition) = fields["definition"]
+            else {
+                gaps.append("The operator policy \(parameter.name) was left out: it lacks a pattern or a definition.")
+                continue
+            }
+            var policy = PolicyInfo(
+                vhost: parameter.vhost ?? unnamed, name: parameter.name, pattern: pattern,
+                appliesTo: fields["apply-to"]?.stringValue ?? "all", priority: fields["priority"]?.integerValue ?? 0,
+                definition: definition)
+            policy.isOperator = true
+            policies.append(policy)
+        }
+    }
+
+    /// Every vhost has these exchanges, and no file lists them (AMQP 0-9-1 §3.1.3).
+    private mutating func addStandardExchanges() {
+        let types = [
+            "amq.direct": "direct", "amq.fanout": "fanout", "amq.topic": "topic", "amq.headers": "headers",
+            "amq.match": "headers",
+        ]
+        let declared = Set(exchanges.map(\.id))
+        for vhost in (queues.map(\.vhost) + exchanges.map(\.vhost)).distinctNames {
+            for (name, type) in types where !declared.contains(ObjectID(vhost: vhost, name: name)) {
+                var exchange = ExchangeInfo(vhost: vhost, name: name)
+                (exchange.type, exchange.durable) = (type, true)
+                exchanges.append(exchange)
+            }
+        }
+    }
+}

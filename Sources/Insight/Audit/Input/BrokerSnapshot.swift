@@ -1,0 +1,110 @@
+package import WarrenManagementModel
+
+/// Everything that the audit knows of a broker: what its management API lists, or what a file of definitions declares.
+package struct BrokerSnapshot: Sendable {
+    /// The broker's address, or the file's path.
+    package var source: String
+    /// Product and version: they decide defaults, such as the delivery limit.
+    var broker: EndpointCapabilities
+    /// False for a file, which has no clients, messages and nodes.
+    var isLive = true
+    var queues: [QueueInfo] = []
+    var exchanges: [ExchangeInfo] = []
+    var bindings: [BindingInfo] = []
+    /// Operator policies too.
+    var policies: [PolicyInfo] = []
+    /// Nil if the user may not list them.
+    var consumers: [ConsumerInfo]?
+    var channels: [ChannelInfo] = []
+    var nodes: [NodeInfo] = []
+    /// The parts of the broker that could not be read, in sentences. With a gap the broker gets no grade.
+    var gaps: [String] = []
+    /// The policies of a file that could not be matched to its queues and exchanges.
+    var leftOut: [(policy: PolicyInfo, cause: String)] = []
+
+    /// Whether there is no queue and no exchange to audit.
+    package var isEmpty: Bool { queues.isEmpty && exchanges.isEmpty }
+
+    init(source: String, broker: EndpointCapabilities) {
+        self.source = source
+        self.broker = broker
+        if case .other(let product) = broker.product, !broker.hasPolicies {
+            gaps.append("Policies were not checked: \(product) is an unknown product.")
+        }
+    }
+
+    /// Reads one vhost of a broker, or all that the user may see. It changes nothing, and sends one request at a time.
+    /// If the user may not list clients or nodes, the report says so; other errors are thrown.
+    package static func read(_ endpoint: any Inspecting, vhost: String? = nil) async throws(EndpointError)
+        -> BrokerSnapshot
+    {
+        var survey = BrokerSnapshot(source: endpoint.address, broker: try await endpoint.capabilities())
+        // Queues come first. A client declares the dead-letter exchange before the queue, so the later lists have it.
+        survey.queues = try await endpoint.everyQueue(vhost: vhost)
+        survey.exchanges = try await endpoint.everyExchange(vhost: vhost)
+        survey.bindings = try await endpoint.bindings(.all(vhost: vhost))
+        survey.policies = try await endpoint.allPolicies(vhost: vhost)
+        survey.nodes =
+            try await survey.optional("Nodes") { () throws(EndpointError) in try await endpoint.nodes() } ?? []
+        let overview = try await endpoint.overview()
+        if overview.statisticsDisabled == true {
+            survey.gaps.append("Clients and messages were not checked: the broker keeps no statistics.")
+        } else {
+            try await survey.readTraffic(
+                endpoint, vhost: vhost, holdsMessages: overview.queueTotals.messages?.value != 0)
+        }
+        let vhosts = try await endpoint.vhosts().filter { (vhost ?? $0.name) === $0.name }
+        let closed = vhosts.filter(\.isClosed)
+        // An audit that has seen nothing must not say that all is well.
+        guard closed.count < vhosts.count else {
+            throw .forbidden(
+                (vhost ?? closed.first?.name).map { "vhost '\($0)'" } ?? "the vhost to audit", tagNeeded: nil)
+        }
+        if let first = closed.first {
+            let others = closed.count == 1 ? "" : " and \(closed.count - 1) more"
+            survey.gaps.append("Vhost \(first.name)\(others) was not checked: the user has no permission there.")
+        }
+        return survey
+    }
+
+    private mutating func readTraffic(
+        _ endpoint: any Inspecting, vhost: String?, holdsMessages: Bool
+    ) async throws(EndpointError) {
+        consumers = try await optional("Consumers") { () throws(EndpointError) in
+            try await endpoint.consumers(vhost: vhost)
+        }
+        channels =
+            try await optional("Publishers") { () throws(EndpointError) in
+                try await endpoint.everyChannel(vhost: vhost)
+            } ?? []
+        if let user = broker.user, !user.has(.monitoring) {
+            gaps.append(
+                "Only the clients and vhosts of \(user.name) were checked. The tag monitoring shows the others.")
+        }
+        // This is the most expensive list, and only durable classic queues need it.
+        let candidates = queues.indices.filter {
+            queues[$0].durable == true && queues[$0].type ?? "classic" == "classic"
+        }
+        guard holdsMessages, !candidates.isEmpty else { return }
+        if queues.allSatisfy({ $0.messageBytes == nil }) {
+            let contents = Dictionary(try await endpoint.queueContents(vhost: vhost).map { ($0.id, $0) }) { $1 }
+            for place in queues.indices {
+                guard let found = contents[queues[place].id] else { continue }
+                queues[place].messageBytes = found.messageBytes
+                queues[place].messageBytesPersistent = found.messageBytesPersistent
+            }
+        }
+    }
+
+    /// A list that the audit can do without: a refusal becomes a gap.
+    private mutating func optional<Value>(
+        _ things: String, _ read: () async throws(EndpointError) -> Value
+    ) async throws(EndpointError) -> Value? {
+        do throws(EndpointError) {
+            return try await read()
+        } catch let error where error.isRefusal {
+            gaps.append("\(things) were not checked: \(error.message).")
+            return nil
+        }
+    }
+}

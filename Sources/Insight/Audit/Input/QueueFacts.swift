@@ -1,0 +1,52 @@
+import WarrenManagementModel
+
+/// A queue with the settings that are in force: its arguments, its policies and the broker's defaults together.
+final class QueueFacts {
+    /// The types of queues that the audit knows.
+    enum Kind: String { case classic, quorum, stream }
+
+    let info: QueueInfo
+    let kind: Kind
+    /// The settings of its policies.
+    let policy: [String: JSONValue]
+    private let rules: QueueRules
+    /// Nil for no limit.
+    private(set) var deliveryLimit: Int?
+
+    var id: QueueID { info.id }
+    var name: String { info.name }
+    var isDurable: Bool { info.durable != false }
+    /// Whether it is declared to end with its consumers. Its author does not expect messages to stay.
+    var isTemporary: Bool { !isDurable && (info.autoDelete == true || expires != nil) }
+    var messageTTL: Int? { rules.messageTTL }
+    var expires: Int? { rules.expires }
+    var maxLength: Int? { rules.maxLength }
+    var maxBytes: Int? { rules.maxBytes }
+    var overflow: String? { rules.overflow }
+    var deadLetterExchange: String? { rules.deadLetterExchange }
+    var deadLetterKey: String? { rules.deadLetterKey }
+    var limitsLength: Bool { rules.limitsLength }
+    var refusesWhenFull: Bool { rules.refusesWhenFull }
+    var dropsHead: Bool { rules.dropsHead }
+    var wantsAtLeastOnce: Bool { rules.wantsAtLeastOnce }
+    /// Whether it keeps dead letters until their queues confirm them (RabbitMQ, "Quorum Queues": dead lettering).
+    var keepsDeadLetters: Bool { wantsAtLeastOnce && refusesWhenFull }
+
+    /// Nil for a queue that is not audited: an exclusive one, which ends with its connection anyway, or one of a plugin's
+    /// type.
+    init?(_ info: QueueInfo, _ policies: PolicyIndex, on broker: EndpointCapabilities) {
+        // LavinMQ accepts the type quorum and makes a classic queue.
+        let type = broker.product == .lavinMQ && info.type == "quorum" ? nil : info.type
+        guard info.exclusive != true, let kind = Kind(rawValue: type ?? "classic") else { return nil }
+        (self.info, self.kind, policy) = (info, kind, policies.definition(of: info))
+        rules = QueueRules(type: kind.rawValue, arguments: info.arguments, policy: policy)
+        guard kind == .quorum || kind == .classic && broker.product == .lavinMQ else { return }
+        deliveryLimit = rules.deliveryLimit(on: broker)
+    }
+
+    /// Whether the declaration has a setting, so that no policy can change it.
+    func declares(_ setting: String) -> Bool { info.arguments["x-" + setting] != nil }
+
+    /// Whether an argument or a policy has a setting.
+    func has(_ setting: String) -> Bool { declares(setting) || policy[setting] != nil }
+}

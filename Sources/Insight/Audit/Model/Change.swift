@@ -1,0 +1,102 @@
+package import WarrenManagementModel
+
+/// A request to the broker that closes a path. None of them deletes a message.
+package enum Change: Hashable, Sendable {
+    /// Declares a durable queue with these arguments.
+    case declareQueue(QueueID, arguments: [String: JSONValue])
+    /// Declares a durable fanout exchange.
+    case declareFanout(ObjectID)
+    /// Adds a binding.
+    case bind(BindingInfo)
+    /// Sets a policy for one object. Only one policy applies to an object, so the new one repeats the settings of the
+    /// one that applied before. `seen` are the policies of the vhost at the time of the audit.
+    case setPolicy(PolicyInfo, replacing: String?, seen: [PolicyInfo])
+    /// Adds a member of a quorum queue on a node.
+    case addMember(QueueID, node: String)
+    /// Copies the messages of a mirrored queue to its mirrors.
+    case synchronise(QueueID)
+    /// Spreads the leaders of quorum queues over the nodes.
+    case spreadLeaders
+
+    /// What it does, and what the user must know before.
+    package var sentence: String {
+        switch self {
+        case .declareQueue(let id, let arguments):
+            let type = arguments["x-queue-type"].map { "\($0)" } ?? "classic"
+            return "Declares the \(type) queue \(id.name). It grows until it is read."
+        case .declareFanout(let id):
+            return "Declares the fanout exchange \(id.name). A client that declares it with another type is refused."
+        case .bind(let binding):
+            let key = binding.routingKey.isEmpty ? "" : " with the key \(binding.routingKey)"
+            return "Binds \(binding.destination) to \(binding.source)\(key)."
+        case .setPolicy(let policy, let old, _):
+            let settings = policy.definition.sorted { $0.key < $1.key }.map { key, value in
+                "\(key)=\(value == "" ? "\"\"" : "\(value)")"
+            }
+            let refuses = policy.definition["overflow"] == "reject-publish"
+            return "Sets the policy \(policy.name), above all others: \(settings.joined(separator: " "))."
+                + (refuses
+                    ? " At a length limit the queue refuses messages; publishers without confirms lose them." : "")
+                + (old.map { " Later changes of the policy \($0) no longer apply here." } ?? "")
+        case .addMember(let id, let node): return "Adds a member of \(id.name) on \(node)."
+        case .synchronise(let id): return "Copies \(id.name) to its mirrors. The queue is blocked meanwhile."
+        case .spreadLeaders: return "Spreads the leaders over the nodes."
+        }
+    }
+
+    /// The tag that the user needs.
+    package var tag: EndpointUser.Tag {
+        switch self {
+        case .declareQueue, .declareFanout, .bind: .management
+        case .setPolicy: .policymaker
+        case .addMember, .synchronise, .spreadLeaders: .administrator
+        }
+    }
+
+    /// - Throws: `EndpointError.notBegun` if the change would undo a change of policies since the audit.
+    package func checkCurrent(at endpoint: any Inspecting) async throws(EndpointError) {
+        guard case .setPolicy(let policy, _, let seen) = self,
+            Set(try await endpoint.policies(vhost: policy.vhost)) != Set(seen)
+        else { return }
+        throw .notBegun("the change", reason: "policies have changed since the audit; refresh it")
+    }
+
+    /// Sends the request.
+    package func send(to endpoint: any Inspecting & Administering) async throws(EndpointError) {
+        func able<Feature>(_: Feature.Type) throws(EndpointError) -> Feature {
+            guard let able = endpoint as? Feature else {
+                throw .notBegun("the change", reason: "the endpoint cannot do it")
+            }
+            return able
+        }
+        switch self {
+        case .declareQueue(let id, let arguments):
+            try await endpoint.declareQueue(
+                vhost: id.vhost, name: id.name, settings: QueueSettings(arguments: arguments))
+        case .declareFanout(let id):
+            try await endpoint.declareExchange(
+                vhost: id.vhost, name: id.name, settings: ExchangeSettings(type: "fanout"))
+        case .bind(let binding): try await endpoint.bind(binding)
+        case .setPolicy(let policy, _, _): try await endpoint.setPolicy(policy)
+        case .addMember(let id, let node):
+            try await Self.addMember(of: id, on: node, at: try able((any ReplicaInspecting).self))
+        case .synchronise(let id):
+            try await able((any MirrorSynchronising).self).synchroniseMirrors(vhost: id.vhost, queue: id.name)
+        case .spreadLeaders: try await able((any ReplicaInspecting).self).rebalanceLeaders()
+        }
+    }
+
+    /// A Raft group takes one change of its members at a time, so a refusal may only mean that the last one goes on.
+    private static func addMember(
+        of queue: QueueID, on node: String, at endpoint: any ReplicaInspecting
+    ) async throws(EndpointError) {
+        let deadline = ContinuousClock.now + .seconds(15)
+        while true {
+            do throws(EndpointError) {
+                return try await endpoint.addReplica(vhost: queue.vhost, queue: queue.name, node: node)
+            } catch .refused where .now < deadline {
+                guard (try? await Task.sleep(for: .milliseconds(250))) != nil else { throw .cancelled }
+            }
+        }
+    }
+}

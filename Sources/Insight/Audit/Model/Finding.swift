@@ -1,0 +1,87 @@
+package import WarrenManagementModel
+
+/// One path on which messages can be lost.
+package struct Finding: Hashable, Sendable {
+    /// The kind of weakness.
+    package let rule: Rule
+    /// How likely the loss is.
+    package let severity: Severity
+    /// The way of the messages. Its weak step is the finding's ``subject``, or comes behind it.
+    package let path: Path
+    /// The object that has the weakness. With the rule it identifies the finding.
+    package let subject: Subject
+    /// What is lost and when, in one sentence.
+    package let loss: String
+    /// The change that closes the path, in words.
+    package let remedy: String
+    /// The same as requests to the broker; empty if a client must change, or the broker has no such request.
+    package var changes: [Change] = []
+    /// The queues whose grades it lowers.
+    package var queues: [QueueID] = []
+
+    /// An object of the broker.
+    package struct Subject: Hashable, Sendable {
+        /// What it is.
+        package let kind: Path.Kind
+        /// Its vhost and name. A node has no vhost.
+        package let id: ObjectID
+
+        /// "queue orders".
+        package var title: String { kind.title(id.name) }
+    }
+}
+
+/// The way of messages through the broker, from a publisher or an exchange to a consumer or to their loss.
+package struct Path: Hashable, Sendable {
+    /// What a step is.
+    package enum Kind: String, Sendable {
+        /// Objects with a name.
+        case publisher, exchange, queue, consumer, node
+        /// The end of the way, in words: "2 consumers", "no queue".
+        case end
+
+        func title(_ name: String) -> String {
+            switch self {
+            case .end: name
+            case .exchange where name.isEmpty: "the default exchange"
+            default: "\(rawValue) \(name)"
+            }
+        }
+    }
+
+    /// One object on the way.
+    package struct Step: Hashable, Sendable {
+        /// What it is.
+        package let kind: Kind
+        package let name: String
+        /// How messages get here from the step before, such as a routing key; empty if there is nothing to say.
+        package var via = ""
+        /// Whether the messages are lost here.
+        package var isWeak = false
+
+        /// "queue orders".
+        package var title: String { kind.title(name) }
+
+        init(_ kind: Kind, _ name: String, via: String = "", isWeak: Bool = false) {
+            (self.kind, self.name, self.via, self.isWeak) = (kind, name, via, isWeak)
+        }
+    }
+
+    /// The sign before the weak step.
+    package static let mark = "×"
+
+    /// The steps in the order of the messages.
+    package let steps: [Step]
+
+    init(_ steps: [Step]) { self.steps = steps }
+
+    /// The path in one line: `exchange orders ─(*.eu)→ × queue orders.eu ─→ 2 consumers`.
+    package var drawing: String {
+        var line = ""
+        for step in steps {
+            if !line.isEmpty { line += step.via.isEmpty ? " ─→ " : " ─(\(step.via))→ " }
+            line += step.isWeak ? "\(Self.mark) \(step.title)" : step.title
+        }
+        return line
+    }
+}

@@ -1,0 +1,90 @@
+package import WarrenDrillModel
+import WarrenManagementModel
+
+/// A kind of weakness that the audit looks for. The raw value is its name in reports and in ignore files.
+package enum Rule: String, CaseIterable, Sendable, Codable {
+    // From the publisher to the queue.
+    case noConfirms = "no-confirms"
+    case unroutableDropped = "unroutable-dropped"
+    case unboundExchange = "unbound-exchange"
+    case brokenAlternate = "broken-alternate-exchange"
+    case transientExchange = "transient-exchange"
+
+    // In the queue.
+    case transientQueue = "transient-queue"
+    case transientMessages = "transient-messages"
+    case autoDeleteQueue = "auto-delete-queue"
+    case queueExpiry = "queue-expiry"
+    case dropHead = "drop-head"
+    case messageExpiry = "message-expiry"
+    case deliveryLimit = "delivery-limit"
+
+    // Behind a dead-letter exchange.
+    case deadLetterMissing = "dead-letter-exchange-missing"
+    case deadLetterUnroutable = "dead-letter-unroutable"
+    case deadLetterCycle = "dead-letter-cycle"
+    case deadLetterUnsafe = "dead-letter-target-unsafe"
+    case deadLetterAtMostOnce = "dead-letter-at-most-once"
+
+    // From the queue to the consumer.
+    case autoAck = "auto-ack"
+    case noPrefetch = "no-prefetch"
+
+    // When a node fails.
+    case queueDown = "queue-down"
+    case singleCopy = "single-copy"
+    case oneMember = "one-member"
+    case majorityAtRisk = "majority-at-risk"
+    case leadersOnOneNode = "leaders-on-one-node"
+    case mirrorOutOfSync = "mirror-out-of-sync"
+    case mirrorManualSync = "mirror-manual-sync"
+    case mirroredQueue = "mirrored-queue"
+
+    /// The weakness in a few words.
+    package var summary: String {
+        switch self {
+        case .noConfirms: "A client publishes without confirms or transactions."
+        case .unroutableDropped: "A client publishes messages that reach no queue, without mandatory."
+        case .unboundExchange: "An exchange leads to no queue."
+        case .brokenAlternate: "An alternate exchange does not exist or leads to no queue."
+        case .transientExchange: "A transient exchange leads to a durable queue."
+        case .transientQueue: "A queue is not durable; RabbitMQ 4 deprecates such queues."
+        case .transientMessages: "A durable classic queue holds transient messages."
+        case .autoDeleteQueue: "A durable queue is deleted with its last consumer."
+        case .queueExpiry: "A durable queue is deleted when it is not used."
+        case .dropHead: "A full queue drops its oldest messages."
+        case .messageExpiry: "Messages expire without a dead-letter exchange."
+        case .deliveryLimit: "A quorum queue has a delivery limit and no dead-letter exchange."
+        case .deadLetterMissing: "A dead-letter exchange does not exist."
+        case .deadLetterUnroutable: "Dead letters reach no queue."
+        case .deadLetterCycle: "Dead letters return to their queue without a rejection."
+        case .deadLetterUnsafe: "Dead letters go to a queue that is less safe than their own."
+        case .deadLetterAtMostOnce: "A quorum queue dead-letters without waiting for a confirm."
+        case .autoAck: "A consumer uses automatic acks."
+        case .noPrefetch: "A consumer has no prefetch."
+        case .queueDown: "A queue is down, or has lost its majority."
+        case .singleCopy: "A classic queue of a cluster is on one node only."
+        case .oneMember: "A quorum queue or stream of a cluster has one member."
+        case .majorityAtRisk: "A quorum queue or stream is one node away from losing its majority."
+        case .leadersOnOneNode: "One node leads all quorum queues."
+        case .mirrorOutOfSync: "A mirror lacks messages of its queue."
+        case .mirrorManualSync: "New mirrors stay empty, and may become the leader while empty."
+        case .mirroredQueue: "A queue is mirrored; RabbitMQ 4 has no mirrors."
+        }
+    }
+
+    /// The drill that shows the loss.
+    package var drill: Drill {
+        switch self {
+        case .noConfirms, .unroutableDropped, .unboundExchange, .brokenAlternate: .confirms
+        case .transientExchange, .transientQueue, .transientMessages, .autoDeleteQueue, .queueExpiry, .dropHead,
+            .messageExpiry, .deadLetterMissing, .deadLetterUnroutable, .deadLetterCycle, .deadLetterUnsafe:
+            .durability
+        case .autoAck: .acks
+        case .noPrefetch: .prefetch
+        case .queueDown, .singleCopy: .cluster
+        case .deliveryLimit, .deadLetterAtMostOnce, .oneMember, .majorityAtRisk, .leadersOnOneNode: .quorum
+        case .mirrorOutOfSync, .mirrorManualSync, .mirroredQueue: .mirrored
+        }
+    }
+}

@@ -1,0 +1,48 @@
+/// How likely a loss is.
+package enum Severity: String, CaseIterable, Comparable, Sendable, Codable {
+    /// The loss is probably intended, or it costs only time.
+    case note
+    /// Messages are lost after a rare event, such as a failed disk or a full queue.
+    case warning
+    /// Messages are lost now, or after an everyday event such as a restart.
+    case critical
+
+    private var rank: Int { self == .note ? 0 : self == .warning ? 1 : 2 }
+
+    /// Whether the left one matters less.
+    package static func < (left: Severity, right: Severity) -> Bool { left.rank < right.rank }
+}
+
+/// The mark of a queue or a broker. The weakest path decides.
+package enum Grade: String, CaseIterable, Sendable, Codable {
+    /// No finding.
+    case a = "A"
+    /// Only notes.
+    case b = "B"
+    /// Warnings of one rule.
+    case c = "C"
+    /// Warnings of several rules.
+    case d = "D"
+    /// A critical finding.
+    case f = "F"
+
+    init(_ findings: [Finding]) {
+        switch findings.lazy.map(\.severity).max() {
+        case nil: self = .a
+        case .note: self = .b
+        case .warning: self = Set(findings.lazy.filter { $0.severity == .warning }.map(\.rule)).count == 1 ? .c : .d
+        case .critical: self = .f
+        }
+    }
+
+    /// What it stands for.
+    package var meaning: String {
+        switch self {
+        case .a: "no finding"
+        case .b: "only notes"
+        case .c: "warnings of one rule"
+        case .d: "warnings of several rules"
+        case .f: "a critical finding"
+        }
+    }
+}

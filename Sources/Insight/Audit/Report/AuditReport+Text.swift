@@ -1,0 +1,67 @@
+import WarrenDrillModel
+import WarrenManagementModel
+
+/// The report for people. Names are the broker's own: the caller must replace control characters in each line.
+extension AuditReport {
+    private var headline: String {
+        "\(source), \(isLive ? "" : "read as ")\(product): \(queueCount.counting("queue"))"
+    }
+
+    private var verdict: String {
+        grade.map { "Grade \($0.rawValue): \(counts)." } ?? "No grade, because a part was left out: \(counts)."
+    }
+
+    /// Makes the name of an object, with its vhost if there are several.
+    private var naming: (ObjectID) -> String {
+        let hasSeveral = hasSeveralVhosts
+        return { hasSeveral && !$0.vhost.isEmpty ? "\($0.name) in \($0.vhost)" : $0.name }
+    }
+
+    /// The lines of plain text.
+    package var text: [String] {
+        let name = naming
+        var lines = ["Audit of \(headline)"]
+        for finding in findings {
+            lines += [
+                "", "\(finding.severity.rawValue.uppercased())  \(finding.rule.rawValue)  \(name(finding.subject.id))",
+                "    \(finding.path.drawing)", "    \(finding.loss)", "    Change: \(finding.remedy)",
+                "    See it: warren drill run \(finding.rule.drill.rawValue)",
+            ]
+        }
+        if !grades.isEmpty { lines += ["", "Queues"] }
+        for (grade, queues) in queuesByGrade {
+            lines.append("    \(grade.rawValue)  \(queues.map(name).joined(separator: ", "))")
+        }
+        return lines + (remarks.isEmpty ? [] : [""] + remarks) + ["", verdict]
+    }
+
+    /// The lines of a Markdown document.
+    package var markdown: [String] {
+        let name = naming
+        func row(_ cells: String...) -> String { "| " + cells.map(Self.escaped).joined(separator: " | ") + " |" }
+        var lines = ["# Audit of \(Self.escaped(headline))", "", "**\(verdict)**"]
+        if !remarks.isEmpty { lines += [""] + remarks.map { "- \(Self.escaped($0))" } }
+        if !findings.isEmpty {
+            lines += ["", "## Findings", "", row("Severity", "Rule", "Of", "Path", "What is lost", "Change", "Drill")]
+            lines.append("| --- | --- | --- | --- | --- | --- | --- |")
+            lines += findings.map {
+                row(
+                    $0.severity.rawValue, $0.rule.rawValue, name($0.subject.id), $0.path.drawing, $0.loss, $0.remedy,
+                    $0.rule.drill.rawValue)
+            }
+        }
+        guard !grades.isEmpty else { return lines }
+        return lines + ["", "## Queues", "", row("Grade", "Meaning", "Queues"), "| --- | --- | --- |"]
+            + queuesByGrade.map { row($0.rawValue, $0.meaning, $1.map(name).joined(separator: ", ")) }
+    }
+
+    /// A text in which Markdown finds no markup: a queue's name must not become a link or a picture.
+    private static func escaped(_ text: String) -> String {
+        var result = String.UnicodeScalarView()
+        for scalar in text.unicodeScalars {
+            if #"\`*_[]<>|&~$"#.unicodeScalars.contains(scalar) { result.append("\\") }
+            result.append(scalar)
+        }
+        return String(result)
+    }
+}

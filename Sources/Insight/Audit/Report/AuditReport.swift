@@ -1,0 +1,77 @@
+package import WarrenManagementModel
+
+/// The paths on which a broker can lose messages, and the grades that follow from them.
+///
+/// ```swift
+/// let report = AuditReport(try await BrokerSnapshot.read(endpoint))
+/// for finding in report.findings { print(finding.path.drawing, finding.loss) }
+/// ```
+package struct AuditReport: Sendable {
+    /// The broker's address, or the file's path.
+    package let source: String
+    /// Product and version; for a file those whose defaults were assumed.
+    package let product: String
+    /// False for a file of definitions.
+    package let isLive: Bool
+    /// The most severe first, then by rule, vhost and name.
+    package let findings: [Finding]
+    /// The number of findings that the ignore list has hidden. They lower no grade.
+    package let ignored: Int
+    /// The grade of the broker; nil if the audit left a part of the broker out. The remarks name that part.
+    package let grade: Grade?
+    /// The number of audited queues: all but the exclusive ones.
+    let queueCount: Int
+    /// The grade of each audited queue. In a vhost with a policy that was left out, no queue has a grade.
+    package let grades: [QueueID: Grade]
+    /// What the audit could not know, and other things that the reader must know, in sentences.
+    package let remarks: [String]
+
+    package init(_ survey: BrokerSnapshot, ignoring ignores: IgnoreList = IgnoreList()) {
+        let auditor = Auditor(survey)
+        let all = auditor.findings
+        let (kept, unused) = ignores.apply(to: all)
+        let ranks = Dictionary(uniqueKeysWithValues: zip(Rule.allCases, 0...))
+        // Sorting the findings themselves would copy them many times.
+        let keys = kept.map { (severity: $0.severity, rank: ranks[$0.rule] ?? 0, id: $0.subject.id) }
+        findings = kept.indices.sorted {
+            (keys[$1].severity, keys[$0].rank, keys[$0].id) < (keys[$0].severity, keys[$1].rank, keys[$1].id)
+        }.map { kept[$0] }
+        (source, product, isLive) = (survey.source, survey.broker.productTitle, survey.isLive)
+        ignored = all.count - kept.count
+        let known = Set(survey.leftOut.map(\.policy))
+        let leftOut = survey.leftOut + auditor.policies.leftOut.filter { !known.contains($0.policy) }
+        var remarks = survey.gaps + leftOut.map { "The policy \($0.policy.name) was left out: \($0.cause)." }
+        grade = remarks.isEmpty ? Grade(findings) : nil
+        queueCount = auditor.queuesByID.count
+        let ungraded = Set(leftOut.map(\.policy.vhost))
+        var byQueue = auditor.queuesByID.mapValues { _ in [Finding]() }.filter { !ungraded.contains($0.key.vhost) }
+        for finding in findings { for queue in finding.queues { byQueue[queue]?.append(finding) } }
+        grades = byQueue.mapValues(Grade.init)
+        if !survey.isLive {
+            remarks.append("A file has no clients, messages and nodes, and lacks what clients declare themselves.")
+        } else if survey.broker.product == .lavinMQ {
+            remarks.append("Transient messages and the followers of a LavinMQ were not checked: it does not list them.")
+        } else if survey.nodes.count == 1 {
+            remarks.append("The broker has one node: the loss of its disk loses every message.")
+        }
+        self.remarks = remarks + unused.map { "Line \($0) of the ignore file matches no finding." }
+    }
+
+    /// How many findings there are of each severity: "1 critical, 2 warnings, 0 notes".
+    package var counts: String {
+        func count(_ severity: Severity) -> Int { findings.count { $0.severity == severity } }
+        return "\(count(.critical).grouped) critical, \(count(.warning).counting("warning")), "
+            + count(.note).counting("note") + (ignored > 0 ? ", \(ignored.grouped) ignored" : "")
+    }
+
+    /// The queues of each grade that occurs, the worst grade first.
+    package var queuesByGrade: [(grade: Grade, queues: [QueueID])] {
+        let groups = Dictionary(grouping: grades.keys) { grades[$0] }
+        return Grade.allCases.reversed().compactMap { grade in groups[grade].map { (grade, $0.sorted()) } }
+    }
+
+    /// Whether names need their vhost to be told apart.
+    package var hasSeveralVhosts: Bool {
+        Set(grades.keys.map(\.vhost) + findings.map(\.subject.id.vhost)).subtracting([""]).count > 1
+    }
+}

@@ -1,0 +1,65 @@
+import WarrenManagementModel
+import WarrenPattern
+
+/// The findings that a user has accepted, one a line: a rule, then optionally a name, then optionally `in` and a vhost.
+/// In each of them `*` stands for any text.
+///
+/// ```text
+/// # Old prices are worthless.
+/// message-expiry prices.*
+/// * * in staging
+/// ```
+package struct IgnoreList: Sendable {
+    /// A line that cannot be used.
+    package struct Problem: Error, Hashable, CustomStringConvertible {
+        /// Where it is, what is wrong, and what to do.
+        package let description: String
+    }
+
+    private struct Entry {
+        let line: Int
+        let rules: Set<Rule>
+        let name: Glob
+        let vhost: Glob
+    }
+
+    private var entries: [Entry] = []
+
+    /// Reads the text of a file. Empty lines, and lines that begin with `#`, are skipped.
+    /// - Throws: If a line names no known rule or has another form.
+    package init(_ text: String) throws(Problem) {
+        // Some editors begin a file with a byte order mark.
+        let text = text.trimmingPrefix("\u{FEFF}")
+        for (line, content) in zip(1..., text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)) {
+            var words = content.split(whereSeparator: \.isWhitespace)[...]
+            guard let first = words.popFirst(), !first.hasPrefix("#") else { continue }
+            let rules = Set(Rule.allCases.filter { Glob(first).matches($0.rawValue) })
+            guard !rules.isEmpty else {
+                throw Problem(description: "line \(line): there is no rule '\(first)'; --list-rules names them")
+            }
+            let split = words.dropLast().lastIndex(of: "in")
+            let (name, vhost) = (words[..<(split ?? words.endIndex)], split.map { words[($0 + 1)...] } ?? [])
+            func glob(_ words: ArraySlice<Substring>) -> Glob {
+                Glob(words.isEmpty ? "*" : words.joined(separator: " "))
+            }
+            entries.append(Entry(line: line, rules: rules, name: glob(name), vhost: glob(vhost)))
+        }
+    }
+
+    /// Ignores nothing.
+    package init() {}
+
+    /// The findings that no line names, and the numbers of the lines that name no finding.
+    func apply(to findings: [Finding]) -> (kept: [Finding], unused: [Int]) {
+        var used: Set<Int> = []
+        let kept = findings.filter { finding in
+            let id = finding.subject.id
+            let lines = entries.filter {
+                $0.rules.contains(finding.rule) && $0.name.matches(id.name) && $0.vhost.matches(id.vhost)
+            }
+            used.formUnion(lines.map(\.line))
+            return lines.isEmpty
+        }
+        return (kept, entries.map(\.line).filter { !used.contains($0) })
+    }
+}

@@ -1,0 +1,95 @@
+import WarrenManagementModel
+
+/// The rules about publishers and consumers.
+extension Auditor {
+    /// The broker does not say which exchanges a channel publishes to, so these findings lower only the broker's grade.
+    var publishers: [Finding] {
+        let clients = Dictionary(grouping: survey.channels) {
+            ObjectID(vhost: $0.vhost ?? "", name: Self.client($0.connectionDetails, user: $0.user))
+        }
+        return clients.flatMap { client, channels in
+            func finding(_ rule: Rule, _ severity: Severity, to end: Path.Step, loss: String, remedy: String) -> Finding
+            {
+                Finding(
+                    rule: rule, severity: severity,
+                    path: Path([Path.Step(.publisher, client.name, isWeak: !end.isWeak), end]),
+                    subject: Finding.Subject(kind: .publisher, id: client), loss: loss, remedy: remedy)
+            }
+            func sum(_ channels: [ChannelInfo], _ counter: (MessageStats) -> Measured?) -> Int {
+                channels.reduce(nil) { Measured.sum($0, $1.messageStats.flatMap(counter)) }?.value ?? 0
+            }
+            var found: [Finding] = []
+            let unconfirmed = sum(channels.filter { $0.confirm == false && $0.transactional != true }, \.publish)
+            if unconfirmed > 0 {
+                found.append(
+                    finding(
+                        .noConfirms, .warning, to: Path.Step(.end, "the broker", via: "no confirms"),
+                        loss:
+                            "It has published \(unconfirmed.counting("message")) without confirms: those under way are "
+                            + "lost unnoticed when a connection or a node fails.",
+                        remedy: "Turn on publisher confirms in the client, and send unconfirmed messages again."))
+            }
+            let dropped = sum(channels, \.dropUnroutable)
+            if dropped > 0 {
+                let doubt = otherCauseOfDrops(channels, in: client.vhost)
+                found.append(
+                    finding(
+                        .unroutableDropped, doubt == nil ? .critical : .warning,
+                        to: Path.Step(.end, "no queue", isWeak: true),
+                        loss: "\(dropped.grouped) of its messages matched no binding and were dropped"
+                            + (doubt.map { ", unless they were \($0), which RabbitMQ counts too." } ?? "."),
+                        remedy: "Publish with mandatory and handle the returns, or add an alternate exchange."))
+            }
+            return found
+        }
+    }
+
+    /// Messages of a client that the broker counts as dropped although they arrive; nil if there can be none.
+    private func otherCauseOfDrops(_ channels: [ChannelInfo], in vhost: String) -> String? {
+        guard survey.broker.product == .rabbitMQ else { return nil }
+        if delayingVhosts.contains(vhost) { return "delayed messages" }
+        // Seen on 3.10.8, not on 4.3.6. A client that replies also consumes.
+        let mayReply = !survey.broker.isAtLeast(4, 3) && channels.contains { $0.consumerCount ?? 0 > 0 }
+        return mayReply ? "direct replies" : nil
+    }
+
+    func consuming(of queue: QueueFacts) -> [Finding] {
+        // A stream keeps its messages after a delivery. A link of AMQP 1.0 has its credit instead of a prefetch.
+        guard queue.kind != .stream, !queue.isTemporary, let all = consumers[queue.id] else { return [] }
+        func step(_ some: [ConsumerInfo], via: String) -> [Path.Step]? {
+            guard let first = some.first else { return nil }
+            let others = some.count > 1 ? " and \(some.count - 1) more" : ""
+            let name = Self.client(first.channelDetails, user: first.channelDetails?.user) + others
+            return [Path.Step(.consumer, name, via: via, isWeak: true)]
+        }
+        var found: [Finding] = []
+        if let behind = step(all.filter { $0.ackRequired == false }, via: "automatic acks") {
+            found.append(
+                finding(
+                    .autoAck, .critical, queue, behind: behind,
+                    loss: "When the consumer crashes, all deliveries that it has not processed yet are lost.",
+                    remedy: "Use manual acks in the client, and acknowledge after the work is done."))
+        }
+        let unlimited = all.filter {
+            $0.ackRequired == true && $0.prefetchCount == 0 && !$0.isLink
+                && !limitedChannels.contains($0.channelDetails?.name ?? "")
+        }
+        if let behind = step(unlimited, via: "no prefetch") {
+            let drops = queue.deliveryLimit != nil && queue.deadLetterExchange == nil
+            found.append(
+                finding(
+                    .noPrefetch, drops ? .warning : .note, queue, behind: behind,
+                    loss: "A backlog goes into the consumer's memory at once; if it crashes, "
+                        + (drops
+                            ? "all those messages come closer to the delivery limit, where they are dropped."
+                            : "nothing is lost, but all those messages are delivered again."),
+                    remedy: "Set a prefetch in the client (basic.qos), such as 100."))
+        }
+        return found
+    }
+
+    /// A name that stays when the client connects again, so that an ignore file can name it.
+    private static func client(_ details: ChannelDetails?, user: String?) -> String {
+        details?.client.given ?? "\(user ?? "?")@\(details?.peerHost ?? "?")"
+    }
+}

@@ -1,0 +1,152 @@
+import WarrenManagementModel
+import WarrenTopology
+
+/// The rules about dead-letter exchanges (RabbitMQ, "Dead Letter Exchanges").
+extension Auditor {
+    /// The longest cycle of dead-letter queues that is found.
+    private static let maxCycleLength = 8
+
+    /// The routes of a queue's dead letters. Without a dead-letter routing key a message keeps its own.
+    func deadLetterRoutes(of queue: QueueFacts) -> [DeadLetterRoute] {
+        guard let exchange = queue.deadLetterExchange else { return [] }
+        return routing.deadLetterRoutes(
+            of: queue.id, exchange: exchange, key: queue.deadLetterKey, limit: Self.maxRouteQueues)
+    }
+
+    /// `findings` are those of each queue by itself.
+    func deadLetters(
+        of queue: QueueFacts, routes: [QueueID: [DeadLetterRoute]], findings: [QueueID: [Finding]]
+    ) -> [Finding] {
+        guard let name = queue.deadLetterExchange else { return [] }
+        let exchange = ObjectID(vhost: queue.id.vhost, name: name)
+        guard routing.hasExchange(exchange) else { return [missing(exchange, of: queue)] }
+        let own = routes[queue.id] ?? []
+        if let route = own.first(where: { $0.queues == [] }) { return [unroutable(route, exchange, of: queue)] }
+        if let cycle = cycle(from: queue, routes: routes) { return [cycle] }
+        let unsafe = own.lazy.compactMap { self.unsafe($0, of: queue, findings: findings) }.first
+        return [unsafe, atMostOnce(queue)].compactMap { $0 }
+    }
+
+    /// The messages that a queue dead-letters, as the subject of a sentence.
+    private func letters(of queue: QueueFacts) -> String {
+        let kinds = ["Rejected", queue.messageTTL.map { _ in "expired" }, queue.dropsHead ? "surplus" : nil]
+            .compactMap { $0 }
+        return (kinds.count == 3 ? "Rejected, expired and surplus" : kinds.joined(separator: " and ")) + " messages"
+    }
+
+    /// What happens to dead letters that reach no queue, and how bad that is. A file may lack what clients declare.
+    private func fate(in queue: QueueFacts) -> (severity: Severity, words: String) {
+        queue.keepsDeadLetters
+            ? (.warning, "\(letters(of: queue)) pile up in the queue, where no consumer gets them")
+            : (survey.isLive ? .critical : .warning, "\(letters(of: queue)) are dropped")
+    }
+
+    private func step(to exchange: String, isWeak: Bool = false) -> Path.Step {
+        Path.Step(.exchange, exchange, via: "dead letters", isWeak: isWeak)
+    }
+
+    private func missing(_ exchange: ObjectID, of queue: QueueFacts) -> Finding {
+        let (severity, words) = fate(in: queue)
+        return finding(
+            .deadLetterMissing, severity, queue, behind: [step(to: exchange.name, isWeak: true)],
+            loss: "\(words): the exchange \(exchange.name) \(survey.isLive ? "does not exist" : "is not in the file").",
+            remedy: "Declare the exchange and bind a queue to it.",
+            changes: [.declareFanout(exchange)] + keeper(named: exchange.name + ".dead-letters", behind: exchange))
+    }
+
+    private func unroutable(_ route: DeadLetterRoute, _ exchange: ObjectID, of queue: QueueFacts) -> Finding {
+        let (severity, words) = fate(in: queue)
+        let type = routing.exchanges[exchange]?.type
+        let key = type == "fanout" ? "" : route.key ?? (type == "topic" ? "#" : nil)
+        let via = type == "fanout" ? "" : route.key ?? ""
+        let isDefault = exchange.name.isEmpty
+        return finding(
+            .deadLetterUnroutable, severity, queue,
+            behind: [step(to: exchange.name), Path.Step(.end, "no queue", via: via, isWeak: true)],
+            loss: "\(words): "
+                + (isDefault
+                    ? "there is no queue \(via)."
+                    : "\(exchange.name) has no binding to a queue\(via.isEmpty ? "" : " for the key \(via)")."),
+            remedy: isDefault
+                ? "Declare that queue, or set dead-letter-routing-key to the name of another one."
+                : "Bind a queue to \(exchange.name)\(via.isEmpty ? "" : " with that key").",
+            // The name of a missing queue belongs to a client, whose own declaration would be refused afterwards.
+            changes: isDefault
+                ? [] : key.map { keeper(named: queue.name + ".dead-letters", behind: exchange, key: $0) } ?? [])
+    }
+
+    /// The broker does not put a dead letter into a queue where it has died, unless a consumer has rejected it since.
+    private func cycle(from start: QueueFacts, routes: [QueueID: [DeadLetterRoute]]) -> Finding? {
+        var (queue, steps) = (start, [Path.Step]())
+        for _ in 0..<Self.maxCycleLength {
+            // A cycle that needs a delivery limit is reported only at the queue that has it.
+            let passesOn = queue.messageTTL != nil || queue.dropsHead || queue === start && queue.deliveryLimit != nil
+            guard passesOn, let exchange = queue.deadLetterExchange, let own = routes[queue.id], let route = own.first,
+                let name = route.queues?.first, own.allSatisfy({ $0.queues == [name] }),
+                let next = queuesByID[QueueID(vhost: start.id.vhost, name: name)]
+            else { return nil }
+            steps += [step(to: exchange), Path.Step(.queue, name, via: route.key ?? "", isWeak: next === start)]
+            if next === start { return cycle(from: start, through: steps, last: queue) }
+            queue = next
+        }
+        return nil
+    }
+
+    private func cycle(from start: QueueFacts, through steps: [Path.Step], last: QueueFacts) -> Finding {
+        let isByLimit = start.messageTTL == nil && !start.dropsHead
+        let cause =
+            start.messageTTL.map { "waits longer than \($0.asDuration)" }
+            ?? (isByLimit
+                ? "fails more than \((start.deliveryLimit ?? 0).counting("time"))" : "is pushed out of the full queue")
+        let isHeld = last.keepsDeadLetters && survey.broker.product == .rabbitMQ
+        return finding(
+            .deadLetterCycle, isByLimit && !start.has("delivery-limit") ? .note : .warning, start, behind: steps,
+            loss: "A message that \(cause) would come back to this queue without a rejection, so the broker "
+                + (isHeld ? "never delivers it again." : "drops it."),
+            remedy: "Let such messages end in a queue without a dead-letter exchange.")
+    }
+
+    /// A finding if every queue of the route can lose messages in a way that the source cannot.
+    private func unsafe(_ route: DeadLetterRoute, of queue: QueueFacts, findings: [QueueID: [Finding]]) -> Finding? {
+        let targets = route.queueIDs(in: queue.id.vhost)
+        guard let exchange = queue.deadLetterExchange else { return nil }
+        let shared = (findings[queue.id] ?? []).map(\.rule)
+        var reasons: [String] = []
+        for id in targets {
+            guard let target = queuesByID[id] else { return nil }
+            let weakness = findings[id]?.first { Self.weaknesses[$0.rule] != nil && !shared.contains($0.rule) }
+            // The source does not listen to the nack of a full queue, unless it dead-letters at least once.
+            let refuses = target.limitsLength && target.refusesWhenFull && !queue.keepsDeadLetters && target !== queue
+            guard let reason = weakness.flatMap({ Self.weaknesses[$0.rule] }) ?? (refuses ? "is full" : nil) else {
+                return nil
+            }
+            reasons.append(reason)
+        }
+        guard let target = targets.first, let reason = reasons.first else { return nil }
+        return finding(
+            .deadLetterUnsafe, .warning, queue,
+            behind: [step(to: exchange), Path.Step(.queue, target.name, via: route.key ?? "", isWeak: true)],
+            loss: "\(letters(of: queue)) go to \(target.name), and are lost when that queue \(reason).",
+            remedy: "Make \(target.name) as safe as this queue, and without a length limit.")
+    }
+
+    /// When a queue with a finding loses the dead letters that it holds.
+    private static let weaknesses: [Rule: String] = [
+        .transientQueue: "ends with its node", .autoDeleteQueue: "loses its last consumer", .dropHead: "is full",
+        .singleCopy: "loses its only node", .oneMember: "loses its only node", .queueExpiry: "expires unused",
+    ]
+
+    private func atMostOnce(_ queue: QueueFacts) -> Finding? {
+        guard queue.kind == .quorum, !queue.keepsDeadLetters, let exchange = queue.deadLetterExchange else {
+            return nil
+        }
+        return finding(
+            .deadLetterAtMostOnce, queue.wantsAtLeastOnce ? .warning : .note, queue,
+            behind: [step(to: exchange, isWeak: true)],
+            loss: "A dead letter is lost if its target queue is down or full at that moment"
+                + (queue.wantsAtLeastOnce ? ": at-least-once has no effect without reject-publish." : "."),
+            remedy: "Set dead-letter-strategy to at-least-once and overflow to reject-publish."
+                + (queue.dropsHead ? " The full queue then refuses messages instead of dead-lettering them." : ""),
+            changes: atLeastOnce(for: queue).map { setting($0, of: queue) } ?? [])
+    }
+}

@@ -1,0 +1,95 @@
+import WarrenManagementModel
+import WarrenTopology
+
+/// The rules about exchanges.
+extension Auditor {
+    var exchanges: [Finding] {
+        // A broken dead-letter exchange or alternate exchange is reported where it is used.
+        let used = Set(
+            queues.compactMap { queue in queue.deadLetterExchange.map { ObjectID(vhost: queue.id.vhost, name: $0) } }
+                + routing.exchanges.compactMap { id, exchange in
+                    exchange.alternate.flatMap { $0 === id.name ? nil : ObjectID(vhost: id.vhost, name: $0) }
+                })
+        return routing.exchanges.values.filter { !$0.info.name.isEmpty }.flatMap { exchange in
+            [alternate(of: exchange), used.contains(exchange.info.id) ? nil : unbound(exchange), transient(exchange)]
+                .compactMap { $0 }
+        }
+    }
+
+    private func finding(
+        _ rule: Rule, _ severity: Severity, _ exchange: ExchangeInfo, behind: [Path.Step], loss: String, remedy: String,
+        changes: [Change] = [], queues: [QueueID] = []
+    ) -> Finding {
+        let first = Path.Step(.exchange, exchange.name, isWeak: !behind.contains(where: \.isWeak))
+        return Finding(
+            rule: rule, severity: severity, path: Path([first] + behind),
+            subject: Finding.Subject(kind: .exchange, id: exchange.id), loss: loss, remedy: remedy,
+            changes: offered(changes), queues: queues)
+    }
+
+    private func unbound(_ exchange: RoutingExchange) -> Finding? {
+        let info = exchange.info
+        guard exchange.alternate == nil, queues(from: info.id, key: nil) == [] else { return nil }
+        // Its bindings may come and go with its subscribers, so only traffic shows that messages are lost.
+        let isUsed =
+            info.publishIn?.value ?? 0 > 0 && (info.publishIn?.rate ?? 0 > 0 || info.publishOut?.value ?? 0 == 0)
+        guard isUsed || !(info.name.hasPrefix("amq.") || info.internal == true) else { return nil }
+        let catcher = ObjectID(vhost: info.vhost, name: info.name + ".unrouted")
+        let canCatch = survey.broker.hasPolicies && !info.name.hasPrefix("amq.")
+        return finding(
+            .unboundExchange, isUsed ? .warning : .note, info, behind: [Path.Step(.end, "no queue", isWeak: true)],
+            loss: "\(isUsed ? "Clients publish here, and every" : "Until a queue is bound, every") message without "
+                + "mandatory is confirmed and dropped.",
+            remedy: "Bind a queue, or add an alternate exchange.",
+            changes: canCatch
+                ? [.declareFanout(catcher)] + keeper(named: catcher.name, behind: catcher) + [
+                    policies.adding(
+                        ["alternate-exchange": .string(catcher.name)], to: info.id, among: "exchanges",
+                        whosePolicyIs: info.policy)
+                ] : [])
+    }
+
+    private func alternate(of exchange: RoutingExchange) -> Finding? {
+        let info = exchange.info
+        // A policy for all exchanges applies to the alternate exchange too, and to the broker's own.
+        guard let name = exchange.alternate, name !== info.name,
+            !info.name.hasPrefix("amq.") || !exchange.bindings.isEmpty,
+            exchange.type != "fanout" || exchange.bindings.isEmpty
+        else { return nil }
+        let id = ObjectID(vhost: info.vhost, name: name)
+        let exists = routing.hasExchange(id)
+        guard !exists || queues(from: id, key: nil) == [] else { return nil }
+        let type = routing.exchanges[id]?.type
+        let reason = exists ? "leads to no queue" : survey.isLive ? "does not exist" : "is not in the file"
+        let binding = keeper(named: name, behind: id, key: type == "topic" ? "#" : "")
+        return finding(
+            .brokenAlternate, .warning, info,
+            behind: [Path.Step(.exchange, name, via: "unroutable", isWeak: !exists)]
+                + (exists ? [Path.Step(.end, "no queue", isWeak: true)] : []),
+            loss: "A message that matches no binding is dropped: the alternate exchange \(name) \(reason).",
+            remedy: exists ? "Bind a queue to \(name)." : "Declare \(name) and bind a queue to it.",
+            changes: !exists ? [.declareFanout(id)] + binding : ["fanout", "topic"].contains(type) ? binding : [])
+    }
+
+    private func transient(_ exchange: RoutingExchange) -> Finding? {
+        guard exchange.info.durable == false else { return nil }
+        let bound = exchange.bindings.filter {
+            $0.destinationType == .queue
+                && queuesByID[QueueID(vhost: $0.vhost, name: $0.destination)]?.isDurable == true
+        }
+        guard let first = bound.first else { return nil }
+        // These keep all declarations in a Raft log; the drill `durability` shows it.
+        let isKept =
+            survey.broker.product == .warren
+            ? nodes.count > 1 : survey.broker.isRabbitMQ4 && survey.broker.isAtLeast(4, 3)
+        return finding(
+            .transientExchange, isKept ? .note : .warning, exchange.info,
+            behind: [Path.Step(.queue, first.destination, via: first.routingKey)],
+            loss: isKept
+                ? "This broker keeps the transient exchange, but on RabbitMQ 3 a restart removes it with its bindings."
+                : "A restart of the broker removes the exchange with its bindings: messages are dropped until the "
+                    + "queues are bound again.",
+            remedy: "Declare the exchange anew as durable.",
+            queues: Set(bound.map { QueueID(vhost: $0.vhost, name: $0.destination) }).sorted())
+    }
+}

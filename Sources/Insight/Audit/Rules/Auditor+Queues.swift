@@ -1,0 +1,132 @@
+import WarrenManagementModel
+import WarrenTopology
+
+/// The rules about a queue's own settings.
+extension Auditor {
+    /// Losses by a restart, and by the deletion of the queue.
+    func lifetime(of queue: QueueFacts) -> [Finding] {
+        guard queue.isDurable else {
+            return [
+                finding(
+                    .transientQueue, queue.isTemporary ? .note : .critical, queue,
+                    loss: queue.isTemporary
+                        ? "The queue is temporary: its messages are lost when its consumers leave or its node restarts."
+                        : "The queue is not durable: all its messages are lost when its node restarts.",
+                    remedy: "Declare it anew as durable\(queue.isTemporary ? " or exclusive" : ""). RabbitMQ 4 is "
+                        + "removing transient queues that are not exclusive.")
+            ]
+        }
+        var found: [Finding] = []
+        // RabbitMQ keeps `messages` and `messages_persistent` in different tables, which may differ in age. These two are
+        // in the same one.
+        if queue.kind == .classic, !collectsLog(queue), let all = queue.info.messageBytes,
+            let kept = queue.info.messageBytesPersistent,
+            all > kept, kept >= 0
+        {
+            found.append(
+                finding(
+                    .transientMessages, .critical, queue,
+                    loss:
+                        "\((all - kept).grouped) of its \(all.counting("byte")) are transient messages: they are lost "
+                        + "when its node restarts.",
+                    remedy: "Publish with delivery_mode 2, or use a quorum queue, which stores every message."))
+        }
+        if queue.info.autoDelete == true {
+            found.append(
+                finding(
+                    .autoDeleteQueue, .warning, queue,
+                    loss: "The queue is durable, but deleted with all its messages when its last consumer leaves.",
+                    remedy: "Declare it anew without auto-delete."))
+        }
+        // The MQTT plugin sets the expiry: it is the end of the client's session.
+        if let expires = queue.expires, queue.info.mqttClient == nil {
+            found.append(
+                finding(
+                    .queueExpiry, .note, queue,
+                    loss: "After \(expires.asDuration) without a consumer the queue is deleted; its messages are not "
+                        + "dead-lettered.",
+                    remedy: "Remove \(queue.declares("expires") ? "x-expires" : "expires from its policy"), unless the "
+                        + "queue is meant to be temporary."))
+        }
+        return found
+    }
+
+    /// Whether the queue gets only the broker's log. The broker publishes it as transient messages and without confirms,
+    /// and the log never ends, so a limit is right.
+    private func collectsLog(_ queue: QueueFacts) -> Bool {
+        routing.bindingsToQueue[queue.id]?.allSatisfy { $0.source == ExchangeInfo.logName } == true
+    }
+
+    /// Messages that a queue without a dead-letter exchange drops.
+    func limits(of queue: QueueFacts, holdsDeadLetters: Bool) -> [Finding] {
+        guard queue.deadLetterExchange == nil, !queue.isTemporary, !collectsLog(queue) else { return [] }
+        var found: [Finding] = []
+        if queue.dropsHead {
+            let limit = [queue.maxLength?.counting("message"), queue.maxBytes?.counting("byte")].compactMap { $0 }
+            let refusing =
+                queue.kind == .classic && queue.declares("overflow")
+                ? addingDeadLetters(to: queue) : setting(["overflow": "reject-publish"], of: queue)
+            found.append(
+                finding(
+                    // The default surprises people. An author who has written `drop-head` wants it.
+                    .dropHead, queue.overflow == "drop-head" ? .note : .warning, queue,
+                    loss: "Beyond \(limit.joined(separator: " or ")) the oldest messages are dropped, although they "
+                        + "were confirmed.",
+                    // Most queues do not listen to the nack for a dead letter.
+                    remedy: holdsDeadLetters
+                        ? "Remove the limit: a full queue also loses the dead letters that it refuses."
+                        : "Set overflow to reject-publish, so that publishers get a nack, or add a dead-letter exchange.",
+                    changes: holdsDeadLetters ? [] : refusing))
+        }
+        if let time = queue.messageTTL {
+            found.append(
+                finding(
+                    .messageExpiry, .note, queue,
+                    loss: time == 0
+                        ? "A message is dropped unless a consumer takes it at once."
+                        : "A message that waits longer than \(time.asDuration) is dropped.",
+                    remedy: "Add a dead-letter exchange, unless old messages are worthless.",
+                    changes: addingDeadLetters(to: queue)))
+        }
+        return found + [deliveryLimit(of: queue, holdsDeadLetters: holdsDeadLetters)].compactMap { $0 }
+    }
+
+    private func deliveryLimit(of queue: QueueFacts, holdsDeadLetters: Bool) -> Finding? {
+        guard let limit = queue.deliveryLimit else { return nil }
+        let isDefault = !queue.has("delivery-limit")
+        let end =
+            "is dropped when its delivery has failed more than \(limit.counting("time"))"
+            + (isDefault ? ", RabbitMQ 4's default." : ".")
+        guard holdsDeadLetters else {
+            return finding(
+                .deliveryLimit, .warning, queue, loss: "A message \(end)",
+                remedy: "Add a dead-letter exchange.", changes: addingDeadLetters(to: queue))
+        }
+        // The chain of dead-letter queues must end somewhere.
+        let canLift = survey.broker.product == .warren || survey.broker.isRabbitMQ4
+        return finding(
+            .deliveryLimit, isDefault ? .note : .warning, queue, loss: "A dead letter \(end)",
+            remedy: canLift ? "Set its delivery limit to -1, which is none." : "Remove its delivery limit.",
+            changes: canLift && !queue.declares("delivery-limit") ? setting(["delivery-limit": -1], of: queue) : [])
+    }
+
+    /// The changes that give a queue a dead-letter queue of its own. The default exchange leads there.
+    private func addingDeadLetters(to queue: QueueFacts) -> [Change] {
+        guard !queue.declares("dead-letter-routing-key") else { return [] }
+        let target = QueueID(vhost: queue.id.vhost, name: queue.name + ".dead-letters")
+        var settings: [String: JSONValue] = [
+            "dead-letter-exchange": "", "dead-letter-routing-key": .string(target.name),
+        ]
+        settings.merge(atLeastOnce(for: queue) ?? [:]) { $1 }
+        let policy = setting(settings, of: queue)
+        return policy.isEmpty ? [] : keeper(target) + policy
+    }
+
+    /// The settings with which a queue keeps dead letters until they are confirmed. Nil if a policy cannot do that, or if
+    /// the queue would then refuse the messages that it dead-letters when it is full.
+    func atLeastOnce(for queue: QueueFacts) -> [String: JSONValue]? {
+        guard queue.kind == .quorum, !queue.dropsHead, queue.wantsAtLeastOnce || !queue.declares("dead-letter-strategy")
+        else { return nil }
+        return ["dead-letter-strategy": "at-least-once", "overflow": "reject-publish"]
+    }
+}

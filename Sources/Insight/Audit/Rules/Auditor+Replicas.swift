@@ -1,0 +1,121 @@
+import WarrenManagementModel
+
+/// The rules about the failure of a node.
+extension Auditor {
+    /// So many members survive the loss of one.
+    private static let safeMembers = 3
+
+    func replicas(of queue: QueueFacts) -> [Finding] {
+        guard queue.isDurable else { return [] }
+        let (members, online) = (queue.info.members?.count ?? 0, queue.info.online?.count)
+        let hasMajority = members == 0 || (online ?? members) * 2 > members
+        guard hasMajority, !["down", "crashed", "stopped", "minority"].contains(queue.info.state) else {
+            return [down(queue)]
+        }
+        return queue.kind == .classic ? mirrors(of: queue) : [self.members(of: queue)].compactMap { $0 }
+    }
+
+    private func down(_ queue: QueueFacts) -> Finding {
+        let missing = queue.info.members.map { $0.filter { queue.info.online?.contains($0) == false } }
+        let names = (missing ?? [queue.info.node].compactMap { $0 }).joined(separator: ", ")
+        return finding(
+            .queueDown, .critical, queue,
+            loss: queue.kind == .classic
+                ? "The queue is down: what is published to it now is lost, unless the publisher sends it again."
+                : "The queue has no majority and confirms nothing: publishers that do not wait for confirms lose messages.",
+            remedy: names.isEmpty ? "Look at the logs of its nodes." : "Start \(names).")
+    }
+
+    private func members(of queue: QueueFacts) -> Finding? {
+        let declared = ["x-quorum-initial-group-size", "x-initial-cluster-size"].lazy
+            .compactMap { queue.info.arguments[$0]?.integerValue }.first
+        guard let count = queue.info.members?.count ?? (survey.isLive ? nil : declared), count > 0 else { return nil }
+        let members = queue.info.members ?? []
+        let missing = members.filter { queue.info.online?.contains($0) == false }
+        let free = survey.nodes.filter { $0.running == true && !members.contains($0.name) }
+        let canGrow = queue.kind == .quorum && survey.broker.changesReplicas && missing.isEmpty
+        let wanted = max(0, Self.safeMembers - count)
+        let growing =
+            canGrow && free.count >= wanted ? free.prefix(wanted).map { Change.addMember(queue.id, node: $0.name) } : []
+        let grow =
+            "Give it three members on three nodes (rabbitmq-\(queue.kind == .quorum ? "queues add_member" : "streams add_replica"))."
+        if count == 1 {
+            guard nodes.count != 1 else { return nil }
+            return finding(
+                .oneMember, .warning, queue,
+                loss: "Its only member is on \(members.first ?? "one node"): all its messages are lost with that disk.",
+                remedy: grow, changes: growing)
+        }
+        let online = count - missing.count
+        guard online - 1 <= count / 2 else { return nil }
+        return finding(
+            .majorityAtRisk, .warning, queue,
+            loss: "\(online) of \(count) members are up: if one more node fails, the queue stops and confirms nothing.",
+            remedy: missing.isEmpty ? grow : "Start \(missing.joined(separator: ", ")).", changes: growing)
+    }
+
+    private func mirrors(of queue: QueueFacts) -> [Finding] {
+        let mirrors = queue.info.mirrors ?? []
+        let hasPolicy = queue.policy["ha-mode"] != nil && (survey.broker.mirrorsQueues || !survey.isLive)
+        var found: [Finding] = []
+        if mirrors.isEmpty, nodes.count > 1, queue.info.autoDelete != true {
+            found.append(
+                finding(
+                    .singleCopy, .warning, queue,
+                    loss:
+                        "Its messages are only on \(queue.info.node ?? "one node"): they are lost with that disk, and "
+                        + "while that node is down it takes no new ones.",
+                    remedy: "Declare it anew as a quorum queue, and move its messages there."))
+        }
+        guard hasPolicy else { return found }
+        found.append(
+            finding(
+                .mirroredQueue, .note, queue,
+                loss: "After an upgrade to RabbitMQ 4 the queue has no mirrors: its messages are lost with one disk.",
+                remedy: "Declare it anew as a quorum queue before the upgrade."))
+        // RabbitMQ 3, "Classic Queue Mirroring": unsynchronised mirrors. Warren has the safer default.
+        let usual = survey.broker.product == .warren ? "when-synced" : "always"
+        let promotesAny = queue.policy["ha-promote-on-failure"]?.stringValue ?? usual == "always"
+        if promotesAny, queue.policy["ha-sync-mode"] != "automatic", nodes.count != 1 {
+            found.append(
+                finding(
+                    .mirrorManualSync, .warning, queue,
+                    loss:
+                        "A restarted node comes back with an empty mirror: if the leader fails then, the older messages "
+                        + "are lost.",
+                    remedy: "Set ha-sync-mode to automatic, or ha-promote-on-failure to when-synced.",
+                    changes: setting(["ha-sync-mode": "automatic"], of: queue)))
+        }
+        let behind = mirrors.filter { queue.info.synchronisedMirrors?.contains($0) == false }
+        guard !behind.isEmpty else { return found }
+        let hasNone = behind.count == mirrors.count
+        let outcome =
+            !hasNone
+            ? "they are lost if the nodes in sync fail"
+            : promotesAny ? "they are lost if the leader fails" : "the queue is down if the leader fails"
+        return found + [
+            finding(
+                .mirrorOutOfSync, hasNone && promotesAny ? .critical : .warning, queue,
+                loss: "Older messages are missing on \(behind.joined(separator: ", ")): \(outcome).",
+                remedy: "Synchronise the mirrors (rabbitmqctl sync_queue).", changes: [.synchronise(queue.id)])
+        ]
+    }
+
+    /// A finding if there are at least three quorum queues, and one node leads all of them.
+    var leaders: [Finding] {
+        let replicated = queues.filter { $0.kind == .quorum && $0.info.online?.count ?? 0 >= Self.safeMembers }
+        guard replicated.count >= Self.safeMembers, let node = replicated[0].info.leader,
+            replicated.allSatisfy({ $0.info.leader == node })
+        else { return [] }
+        let count = replicated.count.counting("quorum queue")
+        return [
+            Finding(
+                rule: .leadersOnOneNode, severity: .note,
+                path: Path([Path.Step(.node, node, isWeak: true), Path.Step(.end, count, via: "leads")]),
+                subject: Finding.Subject(kind: .node, id: ObjectID(vhost: "", name: node)),
+                loss: "If \(node) fails, all \(count) pause at once; messages that are not confirmed then may be lost.",
+                remedy: "Spread the leaders (rabbitmq-queues rebalance quorum).",
+                changes: survey.broker.spreadsLeaders ? [.spreadLeaders] : [])
+        ]
+    }
+}

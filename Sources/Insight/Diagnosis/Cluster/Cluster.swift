@@ -1,0 +1,98 @@
+package import WarrenManagementModel
+
+/// A node with its state. Times are milliseconds on the clock of its ``ClusterLog``.
+package struct ClusterNode: Hashable, Sendable, Codable {
+    /// The state of a node.
+    package typealias State = FaultState.State
+
+    /// Such as `rabbit@mq-1`.
+    package var name: String
+    /// Running, or why not.
+    package var state: State
+    /// The state has lasted at least since this time; nil if no event tells.
+    package var since: Double?
+    /// The earliest time at which the state may have begun; nil if it was so when the node was first seen.
+    package var notBefore: Double?
+    /// The only node whose reports the state rests on, so that it may be no more than a cut link between the two. Empty for
+    /// an unknown node behind a load balancer, and nil if there is other evidence.
+    package var seenFrom: String?
+    /// How the state is known, as the end of a sentence about the node; empty if there is nothing to explain.
+    package var evidence = ""
+
+    /// A node without a past.
+    package init(name: String, state: State) { (self.name, self.state) = (name, state) }
+
+    /// Whether the node is known to serve clients.
+    package var isServing: Bool { state.isServing }
+    /// Whether the node is known not to.
+    package var isAway: Bool { state.isAway }
+}
+
+/// What is known of a cluster now: the state of each node, and who reaches whom.
+package struct Cluster: Hashable, Sendable, Codable {
+    /// What one node has answered itself.
+    package struct Contact: Hashable, Sendable, Codable {
+        /// Nil if the console has no address of the node.
+        package var heartbeat: Heartbeat?
+        /// How long the last heartbeat took, milliseconds.
+        package var replyTime = 0.0
+        /// Whether it reaches each of the nodes that it has reported on.
+        package var reaches: [String: Bool] = [:]
+    }
+
+    /// By name.
+    package var nodes: [ClusterNode] = []
+    /// The links that are cut. Of a remote cluster, only those between nodes that run.
+    package var cutLinks: [FaultState.Link] = []
+    /// The pairs of serving nodes of which no fresh answer shows that they reach each other.
+    package var unconfirmedLinks: [[String]] = []
+    /// The serving nodes of which no answer shows that they have their data: the others list an emptied node as running.
+    package var unconfirmedNodes: [String] = []
+    /// By the name of the node.
+    package var contacts: [String: Contact] = [:]
+    /// Whether the nodes are asked one by one, and not only for their list.
+    package var isAsked = false
+    /// False if the nodes are known only as members of quorum queues, so that there may be more.
+    package var hasAllNodes = true
+    /// Whether the nodes wait for one that does not answer them. RabbitMQ then answers no list with statistics.
+    package var hasHangingLists = false
+    /// Whether nodes that contradict each other answer at one address, so that no list can be trusted.
+    package var isDivided = false
+    /// Whether the sides of a partition have stayed apart after the network came back (split brain).
+    package var isSplit = false
+
+    /// A cluster of which nothing is known.
+    package init() {}
+
+    /// The node of a name.
+    package subscript(name: String) -> ClusterNode? { nodes.first { $0.name == name } }
+
+    /// Whether it is known that no more than half of the nodes serve. The metadata store needs more.
+    package var lacksMajority: Bool { hasAllNodes && !nodes.isEmpty && nodes.count(where: \.isAway) * 2 >= nodes.count }
+
+    /// Whether the state of some node is not known.
+    package var hasUnknownNodes: Bool { nodes.contains { $0.state == .unknown } }
+
+    /// Whether the lists wait for a node, and no answer tells for which. RabbitMQ 3 lists a silent node as running.
+    package var isWaitingForUnknownNode: Bool {
+        hasHangingLists && cutLinks.isEmpty && !nodes.contains { [.silent, .cutOff, .minority].contains($0.state) }
+    }
+
+    /// The groups of nodes that reach each other, the smallest first; empty without a partition, or if they are not known.
+    package var sides: [[String]] {
+        func isApart(_ node: ClusterNode) -> Bool { node.state == .cutOff || node.state == .minority }
+        func reach(_ one: ClusterNode, _ other: ClusterNode) -> Bool {
+            guard isAsked else { return !cutLinks.contains { Set($0.between) == [one.name, other.name] } }
+            return isApart(one) == isApart(other) && (!isApart(one) || contacts[one.name]?.reaches[other.name] != false)
+        }
+        guard nodes.contains(where: isApart), nodes.allSatisfy({ !isApart($0) || $0.seenFrom == nil }) else {
+            return []
+        }
+        var sides: [[ClusterNode]] = []
+        for node in nodes where node.isServing || isApart(node) {
+            let place = sides.firstIndex { $0.allSatisfy { reach($0, node) } }
+            if let place { sides[place].append(node) } else { sides.append([node]) }
+        }
+        return sides.count > 1 ? sides.map { $0.map(\.name) }.sorted { ($0.count, $0[0]) < ($1.count, $1[0]) } : []
+    }
+}

@@ -1,0 +1,28 @@
+package import WarrenManagementModel
+
+extension ClusterLog {
+    /// What it has gained since an earlier state of itself. Merging all excerpts gives the recording again.
+    package func excerpt(since earlier: ClusterLog) -> ClusterTimeline {
+        let known = Set(earlier.events)
+        var excerpt = ClusterTimeline(
+            now: now, wallClock: wallClock, nodes: nodes.map { .init(name: $0.name, state: $0.state) },
+            events: events.filter { !known.contains($0) },
+            clients: clients)
+        excerpt.queues = queues.map { queue in
+            var part = ClusterTimeline.Queue(
+                vhost: queue.id.vhost, name: queue.id.name, type: queue.type, leader: queue.leader,
+                members: queue.members, online: queue.online)
+            part.leaderlessAt = queue.leaderlessAt
+            guard let track = queue.track else { return part }
+            // The last buckets of the earlier state may have been incomplete.
+            let from = earlier.queues.first { $0.id == queue.id }?.track.map { $0.end - 10 * ConfirmTrack.width }
+            let first = track.buckets.indices.last {
+                track.buckets[$0] == nil || track.time(of: $0) < from ?? -.infinity
+            }
+            let start = first.map { $0 + 1 } ?? 0
+            (part.start, part.confirms) = (track.time(of: start), track.buckets[start...].compactMap { $0 })
+            return part
+        }
+        return excerpt
+    }
+}

@@ -1,0 +1,136 @@
+package import WarrenManagementModel
+
+extension ClusterLog {
+    /// A time in which a node, a link or a queue was not well, or in which nothing was observed. Its ends are known only to
+    /// lie between two looks. Times are milliseconds.
+    package struct Period: Hashable, Sendable {
+        /// The event that began it.
+        package let begin: ClusterTimeline.Event
+        /// The event that ended it, also one after which its state was unknown; nil while it lasts.
+        package internal(set) var end: ClusterTimeline.Event?
+        /// The state of a node; `down` for a queue that no member could take over; nil for an election or a link.
+        package internal(set) var state: ClusterNode.State?
+        /// It has certainly lasted from this time …
+        package internal(set) var from: Double
+        /// … until this one, which may be the same.
+        package internal(set) var until: Double
+
+        /// Whether it was so already when its subject was first seen.
+        package var isBeginUnknown: Bool { begin.kind == .observed && begin.notBefore == nil && state != .unknown }
+        /// Its shortest possible length.
+        package var least: Double { max(0, until - from) }
+        /// Its longest possible length; nil if one of its ends was not seen.
+        package var most: Double? {
+            end.flatMap { isBeginUnknown || $0.state == .unknown ? nil : $0.at - begin.earliest }
+        }
+
+        init(_ begin: Event, _ state: ClusterNode.State?, until: Double) {
+            (self.begin, self.state, from, self.until) = (begin, state, begin.at, until)
+        }
+
+        mutating func close(by event: Event) { (end, until) = (event, event.earliest) }
+    }
+
+    /// The times in which a node did not run or was not observed, oldest first.
+    package func periods(ofNode name: String) -> [Period] {
+        var periods: [Period] = []
+        for event in events where (event.node == name || event.node.isEmpty) && event.queue == nil {
+            let old = periods.last.flatMap { $0.end == nil ? $0.state : nil } ?? .running
+            guard let state = event.state(after: old), state != old else { continue }
+            if old != .running { periods[periods.count - 1].close(by: event) }
+            if state != .running { periods.append(Period(event, state, until: now)) }
+        }
+        return periods
+    }
+
+    /// The times in which a queue had no leader, oldest first.
+    package func periods(of queue: Queue) -> [Period] {
+        var periods: [Period] = []
+        for event in events where event.isAbout(queue.id) {
+            let open = periods.indices.last.flatMap { periods[$0].end == nil ? $0 : nil }
+            switch event.kind {
+            case .observed where event.state == .unknown, .leaderElected, .promoted, .available:
+                if let open { periods[open].close(by: event) }
+            case .leaderLost, .unavailable, .observed:
+                if open == nil { periods.append(Period(event, nil, until: queue.leaderlessAt ?? now)) }
+                // Between two polls it may have had a leader.
+                if isPolled { periods[periods.count - 1].from = event.at }
+                if event.kind == .unavailable || !queue.isReplicated { periods[periods.count - 1].state = .down }
+            default: break
+            }
+        }
+        return periods
+    }
+
+    /// The watched queues, and those that were watched when they had an event.
+    package var knownQueues: [Queue] {
+        var known = queues
+        for event in events {
+            guard let name = event.queue, !known.contains(where: { event.isAbout($0.id) }) else { continue }
+            let id = QueueID(vhost: event.vhost ?? "", name: name)
+            known.append(Queue(id: id, type: "", leader: nil, members: [], online: [], leaderlessAt: 0))
+        }
+        return known
+    }
+
+    /// The times in which a link was cut or slow, oldest first.
+    package var linkPeriods: [Period] {
+        var periods: [Period] = []
+        for event in events {
+            let open = periods.lastIndex { $0.end == nil && $0.begin.link == event.link }
+            if event.node.isEmpty {
+                for place in periods.indices where periods[place].end == nil { periods[place].close(by: event) }
+            } else if case .link(_, _, let fault)? = event.fault {
+                if let open { periods[open].close(by: event) }
+                if fault != .heal { periods.append(Period(event, nil, until: now)) }
+            }
+        }
+        return periods
+    }
+
+    /// The times in which no node answered the console, or in which the console did not run, oldest first.
+    package var unobserved: [Period] {
+        events.enumerated().filter { $1.node.isEmpty }.map { place, event in
+            var period = Period(event, .unknown, until: now)
+            period.end = events[place...].first {
+                $0.queue == nil && $0.state(after: .running).map { $0 != .unknown } == true
+            }
+            period.until = period.end?.at ?? now
+            return period
+        }
+    }
+}
+
+extension ClusterTimeline.Event {
+    /// The earliest time at which the event may have happened.
+    package var earliest: Double { notBefore ?? at }
+
+    /// The two ends of the link that it is about.
+    package var link: Set<String>? { if case .link(let one, let other, _)? = fault { [one, other] } else { nil } }
+
+    /// Warren 0.2 names the other end of a link only in the text.
+    var isOfOneLink: Bool {
+        link != nil || fault == nil && isInjected && !text.isEmpty && [.cut, .healed].contains(kind)
+    }
+
+    package func isAbout(_ id: QueueID) -> Bool { queue === id.name && vhost.map { $0 === id.vhost } != false }
+
+    /// The state of its node after it; nil if it changes none. Warren's own cluster names only the fault.
+    func state(after old: ClusterNode.State) -> ClusterNode.State? {
+        guard !isOfOneLink else { return nil }
+        guard state == nil else { return state }
+        return switch (kind, fault) {
+        case (.nodeDown, .node(_, .pause)?): .paused
+        case (.nodeDown, .node(_, .restart)?): .stopped
+        case (.nodeDown, .node?): .crashed
+        case (.nodeDown, _): .down
+        case (.nodeUp, .node(_, .resume)?), (.nodeServing, _), (.removed, _): .running
+        case (.nodeUp, _): .starting
+        case (.minority, _): .minority
+        case (.drained, _): .draining
+        case (.cut, _): old == .running ? .cutOff : nil
+        case (.healed, _): old == .cutOff ? .running : nil
+        default: nil
+        }
+    }
+}

@@ -1,0 +1,240 @@
+package import WarrenManagementModel
+
+/// What is known of a cluster, and what has happened to it: node states, cut links, elections and unavailable queues as typed
+/// events, and the confirms of the watched queues. Warren's own cluster sends these as timelines; for any other, a
+/// ``ClusterObserver`` writes them. Bounded to the last minute of confirms and a maximum number of events.
+///
+/// ```swift
+/// var log = ClusterLog()
+/// log.merge(try await endpoint.timeline(seconds: 30))
+/// let loss = log.losses.last
+/// ```
+package struct ClusterLog: Hashable, Sendable {
+    /// How long confirms are kept, milliseconds: twice what an endpoint keeps, so that nothing is lost between answers.
+    static let span = Double(ClusterTimeline.secondsMax) * 2_000
+    /// Maximum number of events.
+    static let maxEvents = 400
+    /// Maximum number of leader changes for each queue.
+    static let maxLeaders = 100
+
+    /// A watched queue.
+    package struct Queue: Hashable, Sendable {
+        /// The queue's vhost and name.
+        package var id: QueueID
+        /// "classic", "quorum" or "mirrored".
+        package var type: String
+        /// The leader's node; nil while the queue has no leader.
+        package var leader: String?
+        /// The nodes that hold the queue's contents.
+        package var members: [String]
+        /// The members that are up.
+        package var online: [String]
+        /// Nil if confirms are not measured.
+        package var track: ConfirmTrack?
+        /// The leaders seen, with the time from which each was seen.
+        package var leaders: [Leadership] = []
+        /// See ``ClusterTimeline/Queue/leaderlessAt``.
+        package var leaderlessAt: Double?
+        /// The first confirm after the end of a full `track`, which has no room for it; see
+        /// ``ClusterLog/follow(_:)``.
+        var recoveredAt: Double?
+
+        /// Whether several nodes hold the queue's contents.
+        package var isReplicated: Bool { type != "classic" || members.count > 1 }
+        /// Whether it may have a leader although none is known: no recent answer has shown it without one.
+        package func isLeaderUnknown(at now: Double) -> Bool {
+            leaderlessAt.map { $0 == 0 || now - $0 > 12_000 } == true
+        }
+        /// Whether the queue has no leader because too few of its members are up.
+        package var isInMinority: Bool {
+            leader == nil && leaderlessAt != 0 && QueueLeadership.isMinority(type: type, online: online, of: members)
+        }
+    }
+
+    /// The leader of a queue from a time on; nil for no leader.
+    package struct Leadership: Hashable, Sendable {
+        package var from: Double
+        package var leader: String?
+    }
+
+    /// The time of the last answer, milliseconds.
+    package private(set) var now: Double = 0
+    /// Wall-clock time of the last answer, seconds since 1970.
+    package private(set) var wallClock: Double = 0
+    /// The present.
+    package var cluster = Cluster()
+    /// The watched queues, in the order of the last answer.
+    package private(set) var queues: [Queue] = []
+    /// The events, oldest first.
+    package private(set) var events: [ClusterTimeline.Event] = []
+    /// Whether old events have had to make room for new ones.
+    package private(set) var hasDroppedEvents = false
+    /// The counts of Warren's own clients; nil if none run.
+    package var clients: ClusterTimeline.Clients?
+    /// The precision of the times, milliseconds: the width of a bucket, or the polling interval.
+    package var precision = Double(ClusterTimeline.bucketMilliseconds)
+    /// Time of the first poll, if the recording is built from polls: nothing is known of the time before. Nil if the
+    /// broker records its timeline itself.
+    private var firstPoll: Double?
+    /// Whether the recording is built from polls. Its `clients` are then those of the probe.
+    package private(set) var isPolled = false
+    /// Short for `cluster.nodes`.
+    package var nodes: [ClusterNode] { cluster.nodes }
+    /// Whether nothing has been recorded.
+    package var isEmpty: Bool { nodes.isEmpty && queues.isEmpty && events.isEmpty }
+
+    /// Creates an empty recording.
+    package init(isPolled: Bool = false) { self.isPolled = isPolled }
+
+    /// Merges an answer. `isPolled`: the answer is built from polls, so nothing is known of the time before the first
+    /// one.
+    package mutating func merge(_ answer: ClusterTimeline, isPolled: Bool = false) {
+        // The clock went back, so the cluster has restarted. Drop the old times.
+        if answer.now < now { self = ClusterLog() }
+        self.isPolled = isPolled
+        advance(to: answer.now, wallClock: answer.wallClock)
+        clients = answer.clients
+        merge(answer.events)
+        setStates(answer.nodes.map { ($0.name, $0.state) })
+        update(answer.queues)
+    }
+
+    /// Notes a time that was not observed, if an answer does not reach back to the last one. To be called before merging it.
+    package mutating func noteGap(before answer: ClusterTimeline) {
+        let reach = answer.now - Double(ClusterTimeline.secondsMax) * 1_000
+        guard now > 0, now < reach else { return }
+        append(Event(at: now, kind: .observed, node: "", state: .unknown))
+        for node in answer.nodes
+        where !answer.events.contains(where: {
+            $0.node == node.name && $0.queue == nil && $0.state(after: .running) != nil
+        }) {
+            append(Event(at: reach, kind: .observed, node: node.name, state: node.state))
+        }
+    }
+
+    /// Takes the faults that Warren's own cluster has now.
+    package mutating func merge(_ faults: FaultState) {
+        setStates(faults.nodes.map { ($0.name, $0.state) })
+        cluster.cutLinks = faults.links.filter(\.isCut)
+    }
+
+    /// Takes the states that a cluster reports of itself, and dates them by the events.
+    package mutating func setStates(_ states: [(name: String, state: ClusterNode.State)]) {
+        cluster.nodes = states.map { name, state in
+            if let known = cluster[name], known.state == state, known.since != nil { return known }
+            var node = ClusterNode(name: name, state: state)
+            if state != .running, let period = periods(ofNode: name).last, period.end == nil {
+                (node.since, node.notBefore) = (period.from, period.isBeginUnknown ? nil : period.begin.earliest)
+            }
+            return node
+        }
+    }
+
+    mutating func advance(to time: Double, wallClock: Double) {
+        (now, self.wallClock) = (time, wallClock)
+        if isPolled, firstPoll == nil || nodes.isEmpty && queues.isEmpty { firstPoll = now }
+    }
+
+    /// Adds an event, which may be dated before the last ones.
+    mutating func append(_ event: Event) {
+        events.insert(event, at: events.lastIndex { $0.at <= event.at }.map { $0 + 1 } ?? 0)
+        guard events.count > Self.maxEvents else { return }
+        // Elections are many, and must not push out the failures that have caused them.
+        let isOfQueues = events.count { $0.queue != nil } > Self.maxEvents / 2
+        events.remove(at: events.firstIndex { ($0.queue != nil) == isOfQueues } ?? 0)
+        hasDroppedEvents = true
+    }
+
+    mutating func update(_ watched: [ClusterTimeline.Queue]) {
+        queues = watched.map { seen in
+            let id = QueueID(vhost: seen.vhost, name: seen.name)
+            var queue =
+                queues.first { $0.id == id }
+                ?? Queue(id: id, type: seen.type, leader: seen.leader, members: seen.members, online: seen.online)
+            queue.type = seen.type
+            queue.members = seen.members
+            queue.online = seen.online
+            (queue.leader, queue.leaderlessAt) = (seen.leader, seen.leaderlessAt)
+            if queue.leaders.isEmpty || queue.leaders.last?.leader != seen.leader {
+                // Two answers with the same time: the later one is right.
+                if queue.leaders.last?.from == now { queue.leaders.removeLast() }
+                queue.leaders.append(Leadership(from: now, leader: seen.leader))
+                if queue.leaders.count > Self.maxLeaders { queue.leaders.removeFirst() }
+            }
+            if !seen.confirms.isEmpty {
+                if queue.track == nil {
+                    queue.track = ConfirmTrack(start: seen.start, confirms: seen.confirms)
+                } else {
+                    queue.track?.merge(start: seen.start, confirms: seen.confirms, keeping: Self.span)
+                }
+            }
+            return queue
+        }
+    }
+
+    private mutating func merge(_ newer: [ClusterTimeline.Event]) {
+        // A later answer may repeat an event with more text, such as the number of publishes that wait on all nodes. So
+        // compare events without their text.
+        func withoutText(_ event: ClusterTimeline.Event) -> ClusterTimeline.Event {
+            var event = event
+            event.text = ""
+            return event
+        }
+        let known = Dictionary(events.enumerated().map { (withoutText($0.element), $0.offset) }) { $1 }
+        var fresh: [Event] = []
+        for event in newer {
+            if let place = known[withoutText(event)] {
+                events[place] = event
+            } else if isPolled || !isSameLoss(event, among: events + fresh) {
+                fresh.append(event)
+            }
+        }
+        for event in fresh { append(event) }
+    }
+
+    /// Whether an event is a later report of a lost leader that is known already. The deposed leader notices its loss
+    /// after the others. An answer that begins between their reports has only its own.
+    private func isSameLoss(_ event: ClusterTimeline.Event, among known: [ClusterTimeline.Event]) -> Bool {
+        guard event.kind == .leaderLost else { return false }
+        let ofLeader = known.filter {
+            $0.node == event.node && $0.queue === event.queue && $0.vhost === event.vhost && $0.at <= event.at
+        }
+        // If the node was elected again since its last loss, this is another one.
+        guard let last = ofLeader.last(where: { $0.kind == .leaderLost || $0.kind == .leaderElected }) else {
+            return false
+        }
+        return last.kind == .leaderLost && last.term == event.term && event.at - last.at <= Loss.consequenceSpan
+    }
+
+    /// Continues a frozen recording with a newer one: takes the time, the nodes, later events, and confirms until the
+    /// track is full. After that it takes only the first confirm of a queue that was silent.
+    package mutating func follow(_ newer: ClusterLog) {
+        guard newer.now >= now else { return }
+        now = newer.now
+        wallClock = newer.wallClock
+        cluster = newer.cluster
+        clients = newer.clients
+        merge(newer.events)
+        for place in queues.indices {
+            guard let seen = newer.queues.first(where: { $0.id == queues[place].id }) else { continue }
+            queues[place].leader = seen.leader
+            queues[place].leaders = seen.leaders
+            queues[place].leaderlessAt = seen.leaderlessAt
+            queues[place].members = seen.members
+            queues[place].online = seen.online
+            if let track = seen.track, queues[place].track?.extend(by: track, atMost: 2 * Self.span) == true {
+                continue
+            }
+            guard queues[place].recoveredAt == nil, let last = queues[place].track?.lastConfirm else { continue }
+            queues[place].recoveredAt = seen.track?.firstConfirm(after: last)
+        }
+    }
+
+    /// Time of the first poll of the nodes, or of this queue; nil if the broker records its timeline itself.
+    package func knownSince(_ queue: Queue? = nil) -> Double? {
+        firstPoll.map { max($0, queue?.leaders.first?.from ?? $0) }
+    }
+
+    /// Wall-clock time of a recorded time, seconds since 1970.
+    package func wallClock(at time: Double) -> Double { wallClock - (now - time) / 1000 }
+}

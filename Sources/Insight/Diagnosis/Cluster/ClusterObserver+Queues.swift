@@ -1,0 +1,226 @@
+package import WarrenManagementModel
+
+/// Who leads the watched queues: by their own reports, and by the states of their nodes. Brokers go on naming a dead node as
+/// a leader, and for a classic queue they never stop.
+extension ClusterObserver {
+    struct WatchedQueue: Sendable {
+        enum Status: Equatable {
+            case led(by: String)
+            /// Its leader is gone. Whether another one has been elected is known only from the next report.
+            case electing
+            /// Its only node, or half of its members, are away.
+            case down
+            case unknown
+        }
+
+        /// The last report, and between which times it was true.
+        var report: QueueLeadership
+        var reportedAt: ClosedRange<Double>
+        var status = Status.unknown
+        /// When the status was last confirmed.
+        var seenAt: Double?
+        /// When it was last seen to have a leader.
+        var ledAt: Double?
+        /// The last known leader, and its term.
+        var leader: (node: String, term: Int?)?
+        /// Whether the last event says that it has no leader.
+        var isLost = false
+        /// How many reports in a row have named no leader.
+        var leaderlessReports = 0
+        /// The newest Raft term, when it was last seen, and between which times it began.
+        var term: (number: Int, seenAt: Double, began: ClosedRange<Double>?)?
+    }
+
+    /// How old the leaders in a list of queues may be.
+    private static let listAge = 10_000.0
+
+    /// The watched queues as they are known now.
+    package var leaderships: [QueueLeadership] {
+        queues.map { watched in
+            var queue = watched.report
+            queue.online.removeAll { name in cluster[name].map { isAway($0, for: watched.report) } == true }
+            if case .led(let node) = watched.status { queue.leader = node } else { queue.leader = nil }
+            return queue
+        }
+    }
+
+    /// Drops the queues that are no longer watched, and puts the others in this order.
+    package mutating func watch(_ ids: [QueueID]) {
+        let kept = ids.compactMap { id in queues.first { $0.report.id == id } }
+        guard kept.map(\.report.id) != queues.map(\.report.id) else { return }
+        queues = kept
+        updateQueues()
+    }
+
+    /// Takes queues from a list, or from single requests that were sent at `from`.
+    package mutating func record(_ reports: [QueueLeadership], from: Double) {
+        guard from >= blindAt, !cluster.isDivided else { return }
+        for report in reports {
+            guard let place = queues.firstIndex(where: { $0.report.id == report.id }) else {
+                queues.append(WatchedQueue(report: report, reportedAt: from - Self.listAge...log.now))
+                continue
+            }
+            guard report.replicas.isEmpty else {
+                record(report.replicas, of: report.id, from: from)
+                continue
+            }
+            // A list that has hung, or that was made soon after a change, shows what was before.
+            let changed = cluster.nodes.filter { report.leader == nil || $0.name == report.leader }.compactMap(\.since)
+            guard from - Self.listAge >= queues[place].reportedAt.lowerBound, log.now - from < 10_000,
+                !report.isReplicated || changed.allSatisfy({ from - $0 > Self.listAge })
+            else { continue }
+            take(report, at: place, from - Self.listAge)
+        }
+        updateQueues()
+    }
+
+    /// Takes what the members of a watched queue report of themselves.
+    package mutating func record(_ members: [ReplicaStatus], of id: QueueID, from: Double) {
+        guard let place = queues.firstIndex(where: { $0.report.id == id }), from >= blindAt,
+            from >= queues[place].reportedAt.lowerBound
+        else { return }
+        // The small side of a partition does not know who leads. And the cause of a loss is logged before its effect.
+        let missed = members.filter { NodeSignal.Reach($0).isMiss }.map { cluster[$0.node] }
+        guard members.contains(where: \.isUp), missed.allSatisfy({ $0?.isAway != false }),
+            missed.count * 2 < members.count || missed.allSatisfy({ $0?.isAway == true })
+        else { return }
+        var report = queues[place].report
+        report.apply(members)
+        if let term = report.term { record(terms: [id: term], from: from) }
+        take(report, at: place, from)
+        updateQueues()
+        for node in catchingUp.sorted() where cluster[node]?.state == .running && report.caughtUp.contains(node) {
+            let own = queues.filter { !$0.report.replicas.isEmpty && $0.report.members.contains(node) }
+            guard own.allSatisfy({ $0.report.caughtUp.contains(node) }) else { continue }
+            catchingUp.remove(node)
+            log.append(Event(at: log.now, notBefore: cluster[node]?.notBefore ?? from, kind: .caughtUp, node: node))
+        }
+    }
+
+    private mutating func take(_ report: QueueLeadership, at place: Int, _ from: Double) {
+        queues[place].leaderlessReports = report.leader == nil ? queues[place].leaderlessReports + 1 : 0
+        (queues[place].report, queues[place].reportedAt) = (report, from...max(from, log.now))
+    }
+
+    /// Notes when the terms of the watched queues rise: a member does that when it stands for election, and wins within
+    /// milliseconds (Ongaro, "Consensus: Bridging Theory and Practice", §9.6).
+    package mutating func record(terms: [QueueID: Int], from: Double) {
+        for (place, queue) in queues.enumerated() {
+            guard let number = terms[queue.report.id], number >= queue.term?.number ?? 0 else { continue }
+            let began = queue.term.flatMap { number > $0.number ? min($0.seenAt, log.now)...log.now : $0.began }
+            queues[place].term = (number, from, began)
+        }
+    }
+
+    /// A node in a minority still serves its classic queues, and a drained one has stopped its members of the others.
+    private func isAway(_ node: ClusterNode, for queue: QueueLeadership) -> Bool {
+        queue.needsMajority ? node.state != .running && node.state != .unknown : node.isAway && node.state != .minority
+    }
+
+    /// The status of a queue, the node that has caused it, and when it was last confirmed.
+    private func status(of queue: WatchedQueue) -> (status: WatchedQueue.Status, cause: ClusterNode?, seenAt: Double?) {
+        let (report, reportedAt) = (queue.report, queue.reportedAt.lowerBound)
+        let nodes = report.members.compactMap { cluster[$0] }
+        let away = nodes.filter { isAway($0, for: report) }.sorted { $0.since ?? 0 < $1.since ?? 0 }
+        let isDown = report.needsMajority ? away.count * 2 >= report.members.count : away.count == report.members.count
+        if isDown, let cause = away.last { return (.down, cause, away.compactMap { lastSeen[$0.name]?.at }.min()) }
+        guard report.isReplicated else {
+            guard let home = nodes.first ?? report.leader.map({ ClusterNode(name: $0, state: .running) }),
+                home.isServing
+            else { return (.unknown, nil, nil) }
+            // A durable queue is recovered before its node serves. Any other one was deleted with the node.
+            guard reportedAt < home.since ?? -.infinity else {
+                if report.leader != nil { return (.led(by: home.name), nil, reportedAt) }
+                // The loss of its node may not have been judged yet.
+                return queue.leaderlessReports > 1 ? (.down, nil, reportedAt) : (queue.status, nil, nil)
+            }
+            return report.isDurable == false && queue.isLost ? (.unknown, nil, nil) : (.led(by: home.name), home, nil)
+        }
+        guard queue.reportedAt.upperBound > blindAt, !nodes.contains(where: { $0.state == .minority }) else {
+            return (.unknown, nil, nil)
+        }
+        guard let leader = report.leader else {
+            // A leadership that moves between two nodes that run is no loss.
+            if !queue.isLost, away.isEmpty, queue.leaderlessReports < 2 { return (queue.status, nil, nil) }
+            return (.electing, nil, report.replicas.isEmpty ? nil : reportedAt)
+        }
+        guard let node = cluster[leader] else { return (.led(by: leader), nil, reportedAt) }
+        // A drained node hands its queues over.
+        if node.isAway || node.state == .degraded { return (wellAt[leader] == nil ? .unknown : .electing, node, nil) }
+        if node.state == .unknown { return (.unknown, nil, nil) }
+        if queue.isLost, queue.reportedAt.upperBound < nodes.compactMap(\.since).max() ?? 0 {
+            return (.electing, nil, nil)
+        }
+        return (.led(by: leader), nil, reportedAt)
+    }
+
+    /// Compares the status of each queue with its last one, and logs the changes.
+    mutating func updateQueues() {
+        for place in queues.indices { update(at: place) }
+        log.update(
+            zip(queues, leaderships).map { watched, queue in
+                var line = ClusterTimeline.Queue(
+                    vhost: queue.id.vhost, name: queue.id.name, type: queue.type, leader: queue.leader,
+                    members: queue.members, online: queue.online)
+                if queue.leader == nil { line.leaderlessAt = watched.status == .unknown ? 0 : watched.seenAt ?? 0 }
+                return line
+            })
+    }
+
+    /// Logs the change of one queue, if it has a new status.
+    private mutating func update(at place: Int) {
+        var queue = queues[place]
+        defer { queues[place] = queue }
+        let (old, new, report) = (queue, status(of: queue), queue.report)
+        // A node that has gone away may also have taken a new leader with it, which no report has named.
+        let isInterrupted = new.status == .electing && new.seenAt.map { $0 - (old.seenAt ?? $0) > 8_000 } == true
+        queue.status = new.status
+        queue.seenAt = [old.seenAt, new.seenAt].compactMap { $0 }.max()
+        if case .led = new.status { queue.ledAt = queue.seenAt }
+        guard new.status != old.status || isInterrupted else { return }
+        var event = Event(
+            at: new.cause?.since ?? old.reportedAt.upperBound,
+            notBefore: new.cause.map(\.notBefore) ?? old.seenAt, kind: report.isReplicated ? .leaderLost : .unavailable,
+            node: old.leader?.node ?? report.leader ?? report.members.first ?? "", vhost: report.id.vhost,
+            queue: report.id.name)
+        switch new.status {
+        case .led(let leader):
+            (queue.leader, queue.isLost) = ((leader, report.term), false)
+            guard old.isLost || old.leader.map({ $0.node != leader }) == true else { return }
+            // A leader that has its majority again goes on without an election.
+            let isElected = report.isReplicated && (report.term == nil || report.term != old.leader?.term)
+            (event.kind, event.node, event.term) = (isElected ? .leaderElected : .available, leader, report.term)
+            event.notBefore = event.notBefore ?? old.seenAt
+            if let term = old.term, term.number == report.term, let began = term.began,
+                began.upperBound > old.seenAt ?? 0
+            {
+                (event.notBefore, event.at) = (max(began.lowerBound, old.seenAt ?? 0), began.upperBound)
+            }
+        case .electing where old.status == .down: return
+        case .electing, .down:
+            if new.status == .down, report.needsMajority {
+                let up = report.members.count { log.cluster[$0]?.state == .running }
+                event.text = "only \(up) of \(report.members.count) members up"
+            }
+            if let cause = new.cause {
+                // Amid other trouble, the queue may have stopped before this node went away.
+                let isOnlyTrouble = cluster.cutLinks.isEmpty && cluster.nodes.count { $0.state != .running } == 1
+                event.notBefore = wellAt[cause.name].map {
+                    isOnlyTrouble || !report.isReplicated ? $0 : min($0, old.ledAt ?? $0)
+                }
+            } else {
+                event.notBefore = old.ledAt
+            }
+            if old.isLost, old.status == .unknown { event.notBefore = nil }
+            if event.notBefore == nil { (event.kind, event.state) = (.observed, .down) }
+            (queue.isLost, queue.seenAt) = (true, new.seenAt ?? event.notBefore ?? 0)
+        case .unknown:
+            guard old.isLost else { return }
+            (event.at, event.kind, event.state) = (log.now, .observed, .unknown)
+        }
+        let last = log.events.last { $0.isAbout(report.id) }
+        event.at = max(event.at, last?.at ?? 0)
+        event.notBefore = event.notBefore.map { min($0, event.at) }
+        log.append(event)
+    }
+}

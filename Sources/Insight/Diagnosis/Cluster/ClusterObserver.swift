@@ -1,0 +1,292 @@
+import WarrenManagementModel
+
+/// Writes the log of a cluster that records none itself, from the answers of its nodes. It has no clock and no sockets: the
+/// same answers give the same log. Times are milliseconds of the monitor.
+///
+/// A change happened after the old state was last seen and before the new one was first seen. Its event has both times.
+package struct ClusterObserver: Sendable {
+    /// How long a state may go without evidence before it is unknown, and how long no node may answer before that time
+    /// counts as not observed. Both grow with ``pace``.
+    private static let (lifetime, maxSilence) = (20_000.0, 10_000.0)
+
+    package internal(set) var log = ClusterLog(isPolled: true)
+    /// How long it takes until the list of nodes is read again, unless the nodes are asked one by one.
+    package var pace = 0.0
+    var queues: [WatchedQueue] = []
+    /// The nodes that were away, until their members of all watched queues have the leaders' logs.
+    var catchingUp: Set<String> = []
+    /// Answers to requests that were sent before this time are ignored: the console may have been suspended since.
+    private(set) var blindAt = -Double.infinity
+
+    private var evidence = NodeEvidence()
+    /// The last known state of each node, when it was last seen, and when that answer came.
+    private(set) var lastSeen: [String: (state: ClusterNode.State, at: Double, notedAt: Double)] = [:]
+    /// When each node that does not run was last seen to run. One that was never seen to has no entry.
+    private(set) var wellAt: [String: Double] = [:]
+    /// When each node was last seen not to run, and when it started by its uptime.
+    private var awayAt: [String: Double] = [:]
+    private var starts: [String: (at: Double, seenAt: Double)] = [:]
+    /// When each cut link was last seen to be so, and when that was last concluded.
+    private var cutLinks: [NodeEvidence.Pair: (seenAt: Double, notedAt: Double)] = [:]
+    /// The nodes that have just joined, and when. With Mnesia such a node is listed before it has started.
+    private var joining: [String: Double] = [:]
+    /// When the last answer came; nil before the first, and while nothing is observed.
+    private var heardAt: Double?
+    private var judgedAt = 0.0
+    private var stateChangedAt: Double?
+
+    package init() {}
+
+    package var cluster: Cluster { log.cluster }
+
+    /// Whether the nodes are asked one by one.
+    package var isAsked: Bool {
+        get { cluster.isAsked }
+        set { log.cluster.isAsked = newValue }
+    }
+
+    /// When an answer or a state last changed.
+    package var changedAt: Double? { [evidence.changedAt, stateChangedAt].compactMap { $0 }.max() }
+
+    /// Whether a list of nodes comes from a node that has left the cluster.
+    package func isStray(_ answer: NodeSignal.Answer) -> Bool {
+        guard case .list(let listed, _, _) = answer else { return false }
+        return evidence.isStray(listed, known: cluster)
+    }
+
+    /// Drops the answers of a node, because they may have come from another one.
+    package mutating func forget(_ node: String) { evidence.forget(node) }
+
+    /// Lets time pass. To be called before each answer, and whenever the log is read.
+    package mutating func advance(to now: Double, wallClock: Double) {
+        log.advance(to: now, wallClock: wallClock)
+        if let heardAt, now - heardAt > Self.maxSilence + 2 * pace { loseSight(since: heardAt) }
+        if now - judgedAt >= 1_000 { judge() }
+    }
+
+    /// Notes an answer that says nothing about the nodes.
+    package mutating func hear() { heardAt = log.now }
+
+    package mutating func record(_ signal: NodeSignal) {
+        guard signal.from >= blindAt, signal.isAnswered || heardAt != nil else { return }
+        if signal.isAnswered { hear() }
+        let (names, wasListed, changedAt) = (evidence.names, evidence.listedAt != nil, evidence.changedAt)
+        evidence.record(signal, known: cluster)
+        if evidence.names != names { updateMembership(isNews: wasListed && evidence.alone.isEmpty, signal) }
+        if case .list(_, _, let statistics?) = signal.answer { findRestarts(statistics.uptimes, signal) }
+        // Most heartbeats change nothing.
+        if signal.answer != .heartbeat(.answers) || evidence.changedAt != changedAt { judge() }
+    }
+
+    private mutating func loseSight(since heardAt: Double) {
+        let since = max(heardAt, log.events.last?.at ?? 0)
+        for node in cluster.nodes {
+            change(node, to: unknown(since: since, "is not observed: no node answers"), isQuiet: true)
+        }
+        updateQueues()
+        log.append(Event(at: since, kind: .observed, node: "", state: .unknown))
+        (self.heardAt, blindAt, cutLinks) = (nil, log.now, [:])
+        evidence.forgetPresent()
+        let nodes = cluster.nodes
+        let (isAsked, hasAllNodes) = (isAsked, cluster.hasAllNodes)
+        log.cluster = Cluster()
+        (log.cluster.nodes, log.cluster.isAsked, log.cluster.hasAllNodes) = (nodes, isAsked, hasAllNodes)
+    }
+
+    private func unknown(since: Double, _ evidence: String) -> NodeEvidence.Verdict {
+        NodeEvidence.Verdict(state: .unknown, since: since, seenAt: since, evidence: evidence)
+    }
+
+    // MARK: Nodes
+
+    private mutating func updateMembership(isNews: Bool, _ signal: NodeSignal) {
+        for node in cluster.nodes where !evidence.names.contains(node.name) {
+            let seenAt = lastSeen.removeValue(forKey: node.name)?.at
+            if isNews {
+                log.append(Event(at: signal.to, notBefore: seenAt ?? signal.to, kind: .removed, node: node.name))
+            }
+        }
+        let known = cluster
+        log.cluster.nodes = evidence.names.sorted().map { name in
+            if let node = known[name] { return node }
+            guard isNews else { return ClusterNode(name: name, state: .unknown) }
+            log.append(Event(at: signal.to, notBefore: signal.from - Self.maxSilence, kind: .joined, node: name))
+            joining[name] = signal.to
+            return ClusterNode(name: name, state: .unknown)
+        }
+    }
+
+    /// The uptime of a node that has restarted between two looks begins again.
+    private mutating func findRestarts(_ uptimes: [String: Int], _ signal: NodeSignal) {
+        for (name, uptime) in uptimes.sorted(by: <) {
+            let start = signal.to - Double(uptime)
+            guard let old = starts.updateValue((start, signal.from), forKey: name), start > old.seenAt - 5_000,
+                start > old.at + 15_000, start > (awayAt[name] ?? -.infinity) + 15_000, !isAsked || old.seenAt < blindAt
+            else { continue }
+            log.append(Event(at: min(start, signal.to), notBefore: old.seenAt, kind: .restarted, node: name))
+        }
+    }
+
+    private mutating func judge() {
+        let now = log.now
+        // While no node answers, it is open whether this time counts as observed.
+        guard let heardAt, now - heardAt < 2_000 + pace else { return }
+        judgedAt = now
+        evidence.expire(at: now)
+        for node in cluster.nodes {
+            let seenAt = lastSeen[node.name]?.at ?? -.infinity
+            var verdict = evidence.verdict(
+                on: node, seenAt: seenAt, wasWell: lastSeen[node.name]?.state.isServing != false, in: cluster)
+            if let joinedAt = joining[node.name] {
+                if verdict?.state.isServing == true || now - joinedAt > 120_000 { joining[node.name] = nil }
+                if let found = verdict, found.state == .down || found.state == .starting {
+                    verdict = NodeEvidence.Verdict(
+                        state: .starting, since: joinedAt, seenAt: max(joinedAt, found.seenAt), notBefore: joinedAt,
+                        evidence: "is joining the cluster")
+                }
+            }
+            // What was seen before the last change says nothing new.
+            if let found = verdict, found.state != node.state, found.state != .unknown,
+                found.seenAt < node.since ?? 0 && node.state != .unknown
+                    || found.seenAt <= seenAt && node.state != .running
+            {
+                verdict = nil
+            }
+            if verdict?.seenAt ?? -.infinity <= seenAt, verdict?.state ?? node.state == node.state,
+                let doubt = doubt(about: node, at: now)
+            {
+                verdict = unknown(since: now, doubt)
+            }
+            if let verdict { change(node, to: verdict) }
+        }
+        judgeLinks(at: now)
+        updateQueues()
+    }
+
+    /// Why the state of a node without new evidence no longer counts; nil while it does.
+    private func doubt(about node: ClusterNode, at now: Double) -> String? {
+        guard let last = lastSeen[node.name] else { return nil }
+        if node.isServing, now - last.notedAt > 6_000,
+            let other = cluster.nodes.first(where: { $0.state == .minority && $0.since ?? now >= last.at })
+        {
+            return "does not answer \(other.name), which may be the one that is cut off"
+        }
+        if [.down, .stopped, .silent].contains(node.state), now - last.notedAt > 4_000,
+            evidence.lastSign(of: node.name) > last.at
+        {
+            return "answers again, and has not yet shown that it has joined the others"
+        }
+        // A report takes up to 24 s while nodes are silent.
+        let lifetime = Self.lifetime + 2 * pace + (cluster.hasHangingLists ? 8_000 : 0)
+        return now - last.notedAt > lifetime ? "is in no recent answer" : nil
+    }
+
+    /// `isQuiet`: the change of a node that serves gets no event, because another one stands for all nodes.
+    private mutating func change(_ old: ClusterNode, to verdict: NodeEvidence.Verdict, isQuiet: Bool = false) {
+        guard let place = cluster.nodes.firstIndex(where: { $0.name == old.name }) else { return }
+        let (last, state) = (lastSeen[old.name], verdict.state)
+        var node = old
+        if state != old.state || state != .unknown {
+            (node.evidence, node.seenFrom) = (verdict.evidence, verdict.seenFrom)
+        }
+        if state != old.state {
+            let isFromWell = last?.state ?? .running == .running && state != .running && state != .unknown
+            var notBefore = isFromWell ? verdict.notBefore.flatMap { $0.isFinite ? $0 : nil } : last?.at
+            var since = verdict.since > notBefore ?? -.infinity ? verdict.since : max(verdict.seenAt, notBefore ?? 0)
+            since = min(log.now, max(since, old.since ?? 0, blindAt))
+            if isFromWell { wellAt[old.name] = notBefore }
+            if old.state == .unknown, last?.state == state { notBefore = nil }
+            (node.state, node.since, node.notBefore) = (state, since, notBefore.map { min($0, since) })
+            if last == nil, state == .running {
+                node.since = nil
+            } else if !isQuiet || old.state != .running {
+                log.append(event(of: node, after: last?.state ?? .running))
+            }
+            if last != nil || state != .running { stateChangedAt = log.now }
+        }
+        log.cluster.nodes[place] = node
+        guard state != .unknown else { return }
+        let isNews = verdict.seenAt > last?.at ?? -.infinity || state != old.state
+        lastSeen[old.name] = (
+            state, isNews ? verdict.seenAt : last?.at ?? 0, isNews ? log.now : last?.notedAt ?? log.now
+        )
+        guard state != .running else { return }
+        awayAt[old.name] = verdict.seenAt
+        catchingUp.insert(old.name)
+    }
+
+    private func event(of node: ClusterNode, after old: ClusterNode.State) -> Event {
+        let kind: Event.Kind =
+            switch (old, node.state) {
+            case _ where node.notBefore == nil: .observed
+            case (_, .unknown): .observed
+            case (.cutOff, .running): .healed
+            case (_, .running): .nodeServing
+            case (.running, .draining): .drained
+            case (_, .starting): .nodeUp
+            case (.running, .cutOff), (.draining, .cutOff): .cut
+            case (.running, .minority): .minority
+            case (.running, .silent), (.draining, .silent), (.running, .down), (.cutOff, .down), (.running, .stopped),
+                (.draining, .stopped):
+                .nodeDown
+            default: .observed
+            }
+        let needsEvidence = node.seenFrom != nil && node.state != .stopped || ![.nodeDown, .drained].contains(kind)
+        return Event(
+            at: node.since ?? log.now, notBefore: node.notBefore, kind: kind, node: node.name, state: node.state,
+            text: needsEvidence && !node.evidence.isEmpty ? "it \(node.evidence)" : "")
+    }
+
+    // MARK: Links
+
+    private mutating func judgeLinks(at now: Double) {
+        typealias Pair = NodeEvidence.Pair
+        let serving = cluster.nodes.filter(\.isServing).map(\.name)
+        let cut = evidence.cutLinks(in: cluster, at: now)
+        let known = cutLinks
+        for (pair, times) in cut.sorted(by: { $0.key < $1.key }) {
+            cutLinks[pair] = (max(times.seenAt, known[pair]?.seenAt ?? 0), now)
+            guard known[pair] == nil else { continue }
+            let since = max(times.since, log.events.last { $0.link == [pair.one, pair.other] }?.at ?? 0)
+            let notBefore = evidence.links[pair]?.workedAt.flatMap { $0 < 0 ? nil : min($0, since) }
+            log.append(
+                Event(
+                    at: since, notBefore: notBefore, kind: notBefore == nil ? .observed : .cut, node: pair.one,
+                    fault: .link(pair.one, pair.other, .cut)))
+        }
+        // A link is cut until it is seen to work, or until one of its ends has worse trouble.
+        for (pair, times) in known.sorted(by: { $0.key < $1.key }) where cut[pair] == nil {
+            let isServing = serving.contains(pair.one) && serving.contains(pair.other)
+            let works = isServing && evidence.isConfirmed(pair, at: now)
+            guard works || !isServing || now - times.notedAt > 5_000 else { continue }
+            cutLinks[pair] = nil
+            log.append(
+                Event(
+                    at: now, notBefore: times.seenAt, kind: works ? .healed : .observed, node: pair.one,
+                    state: works ? nil : .unknown, fault: .link(pair.one, pair.other, .heal)))
+        }
+        if cutLinks.count != known.count { stateChangedAt = now }
+        var cluster = cluster
+        cluster.cutLinks = cutLinks.keys.sorted().map { FaultState.Link(between: [$0.one, $0.other], isCut: true) }
+        cluster.hasAllNodes = evidence.listedAt != nil
+        cluster.unconfirmedLinks = serving.flatMap { one in
+            serving.filter { $0 > one && !evidence.isConfirmed(Pair(one, $0), at: now) }.map { [one, $0] }
+        }
+        cluster.unconfirmedNodes = serving.filter {
+            evidence.provenAt[$0] ?? -.infinity < max(blindAt, evidence.pulses[$0]?.since ?? 0, now - 2 * Self.lifetime)
+        }
+        if !cluster.isSplit, let node = evidence.partitions.keys.min(), let at = evidence.listedAt {
+            log.append(Event(at: at, kind: .split, node: cluster.nodes.first { $0.state == .cutOff }?.name ?? node))
+        }
+        cluster.isSplit = !evidence.partitions.isEmpty
+        if isAsked {
+            cluster.contacts = Dictionary(
+                uniqueKeysWithValues: cluster.nodes.map { ($0.name, evidence.contact($0.name)) })
+            cluster.hasHangingLists = evidence.hasHangingLists(cluster, at: now)
+            cluster.isDivided = evidence.isDivided(cluster)
+        }
+        log.cluster = cluster
+    }
+}
+
+typealias Event = ClusterTimeline.Event

@@ -1,0 +1,84 @@
+import WarrenBasics
+package import WarrenManagementModel
+
+extension ClusterTimeline.Event {
+    /// The queue that the event is about, or else its node, or else the console.
+    package var subject: String { queue ?? (node.isEmpty ? "console" : node) }
+
+    /// What happened, in words that follow the subject.
+    package var words: String {
+        let term = term.map { ", term \($0)" } ?? ""
+        if case .link(_, let other, let fault)? = fault {
+            let isFound = kind == .observed
+            return "the link to \(other) "
+                + (fault == .slow
+                    ? "is slow"
+                    : fault == .cut
+                        ? isFound ? "was already cut" : "is cut"
+                        : isFound ? "is no longer known to be cut" : "works again")
+        }
+        // Warren's own cluster says what happened to a node.
+        if state == nil, [.nodeDown, .nodeUp, .nodeServing].contains(kind), !text.isEmpty { return text }
+        let base: String
+        switch kind {
+        case .nodeDown: base = state == .silent ? "went silent" : state == .stopped ? "was stopped" : "is down"
+        case .nodeUp: base = "starts"
+        case .nodeServing: base = "serves again"
+        case .minority: base = "cannot reach a majority" + (state == nil ? ", closes client connections" : "")
+        case .drained: base = "goes into maintenance"
+        case .cut where isOfOneLink: return text + " is cut"
+        case .cut: base = "cut off"
+        case .healed where isOfOneLink: return text + " works again"
+        case .healed: base = "its links work again"
+        case .leaderLost where queue == nil: return "no longer leads the metadata"
+        case .leaderElected where queue == nil: return "leads the metadata" + term
+        case .leaderLost: base = "leader lost"
+        case .leaderElected: base = "\(node) elected" + term
+        case .promoted: base = "mirror \(node) promoted"
+        case .unavailable: base = "stored only on \(node)" + (text.isEmpty ? ", which cannot be reached" : "")
+        case .available: base = "back on \(node)"
+        case .caughtUp: base = queue == nil ? "has caught up" : "\(node) has caught up"
+        case .mirrorLost: base = "continues without mirror \(node)"
+        case .dataLost: base = "\(node) has lost its data, starts empty"
+        case .joined: base = "joined the cluster"
+        case .removed: base = "was removed from the cluster"
+        case .restarted: base = "restarted while it was not observed"
+        case .split: base = "split brain: the network is back, but the two sides have gone on separately"
+        case .observed: base = observation
+        }
+        // A change is dated when it is seen, and the answers may have been far apart.
+        let doubt =
+            kind == .observed || at - earliest < 3_000
+            ? "" : " (or up to \(Figures.wholeAge(.milliseconds(min(at - earliest, 1e12)))) earlier)"
+        return [base + doubt, text].filter { !$0.isEmpty }.joined(separator: "; ")
+    }
+
+    private var observation: String {
+        if node.isEmpty { return "not observed from here on: no node answered, or the console did not run" }
+        guard let state, state != .unknown else { return "its state is no longer known" }
+        if queue != nil { return "was already unavailable when it was seen" }
+        if state == .running { return "is seen again, and runs" }
+        return notBefore == nil ? "was already \(state.rawValue) when it was seen" : "is now \(state.rawValue)"
+    }
+}
+
+extension Loss {
+    /// The verb that follows the subject's name: "crashed", "lost its leader". `state`: the state of the node now.
+    package func verb(_ state: FaultState.State?) -> String {
+        switch (cause.kind, cause.fault) {
+        case (_, .node(_, .powerLoss)?): return "lost its power"
+        case (_, .link(_, _, .slow)?): return "has a slow link"
+        case (.cut, _): return cause.isOfOneLink ? "lost a link" : "was cut off"
+        case (.minority, _): return "lost its majority"
+        case (.nodeDown, _): break
+        default: return "lost its leader"
+        }
+        return switch cause.fault == nil ? cause.state ?? state : cause.state(after: .running) {
+        case .crashed: "crashed"
+        case .paused: "paused"
+        case .stopped: "was stopped"
+        case .silent where cause.state != nil: "went silent"
+        default: "went down"
+        }
+    }
+}

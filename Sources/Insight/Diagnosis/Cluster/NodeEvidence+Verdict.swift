@@ -1,0 +1,369 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// The rules by which answers become states. No node is blamed for one late answer, for the console's own network, or on the
+/// word of a node that has no majority.
+extension NodeEvidence {
+    /// A state that the evidence shows.
+    struct Verdict {
+        var state: ClusterNode.State
+        /// The first and the last time at which it is shown.
+        var since, seenAt: Double
+        /// When the node was last seen to be well.
+        var notBefore: Double?
+        var evidence = ""
+        var seenFrom: String?
+    }
+
+    /// Of two answers that are closer than this, it is not known which one shows the earlier state.
+    private static let margin = 500.0
+    /// How long a node that has returned may take to join the others and to start its members.
+    private static let joinTime = 10_000.0
+    private static let outOfService = "answers that it is not in service"
+
+    /// Nil while the evidence is undecided. `old` is the node as it was last judged. `seenAt`: when its last known
+    /// state was last seen. `wasWell`: whether that state was running or draining.
+    func verdict(on old: ClusterNode, seenAt: Double, wasWell: Bool, in cluster: Cluster) -> Verdict? {
+        let misses = sureMisses(of: old, in: cluster)
+        return stray(old, misses) ?? failing(old, misses) ?? split(old) ?? missed(old, misses, seenAt: seenAt)
+            ?? outnumbered(old, in: cluster) ?? (misses.isEmpty ? serving(old, seenAt: seenAt, wasWell: wasWell) : nil)
+    }
+
+    // MARK: Reading the reports
+
+    /// The reports of one kind since a majority last found a node.
+    private func reports(sinceFinding name: String, isList: Bool) -> [Report] {
+        let ofKind = reports.reversed().lazy.filter { $0.isList == isList }
+        return ofKind.prefix { !($0.isOfMajority && $0.finds(name)) }.reversed()
+    }
+
+    /// The reports in which a majority has missed a node since it was last found, oldest first; empty unless they are
+    /// enough. A node may be listed as not running while its members run, and the reverse, so each kind counts by itself.
+    private func sureMisses(of node: ClusterNode, in cluster: Cluster) -> [Report] {
+        let name = node.name
+        guard reports.contains(where: { $0.misses(name) }) else { return [] }
+        // Behind a load balancer, the two ends of a cut link take turns to miss each other.
+        let isInCutLink =
+            cluster.cutLinks.contains { $0.between.contains(name) }
+            || reports.contains { report in
+                report.observer.isEmpty && report.isOfMajority && report.finds(name)
+                    && cluster.nodes.contains { $0.isServing && report.misses($0.name) && $0.since ?? 0 < report.from }
+            }
+        let sure = [false, true].flatMap { isList -> [Report] in
+            let misses = reports(sinceFinding: name, isList: isList).filter { $0.isOfMajority && $0.misses(name) }
+            guard let first = misses.first, let last = misses.last else { return [] }
+            if node.isAway { return misses }
+            // One member of one queue may be slow.
+            if reports.contains(where: { $0.isList && !isList && $0.finds(name) && $0.from >= first.from }) {
+                return []
+            }
+            // Another node has just found it, and its next answer is awaited.
+            let isAwaited = reports.contains { found in
+                found.isList == isList && !found.observer.isEmpty && found.observer != name && found.finds(name)
+                    && last.from - found.from < (isInCutLink ? 12_000 : 2_000) && pulses[found.observer]?.fails != true
+                    && !misses.contains { $0.observer == found.observer || $0.observer.isEmpty }
+            }
+            guard !isAwaited || pulses[name]?.fails == true else { return [] }
+            // Behind a load balancer, the next answers may come from nodes that reach it.
+            let isNamed = misses.contains { !$0.observer.isEmpty }
+            let needed = isNamed ? (last.reaches[name] == .gone ? 1 : 2) : isInCutLink ? 12 : 3
+            return misses.count >= needed || misses.contains(where: \.hasWaited) && !isInCutLink ? misses : []
+        }
+        return sure.sorted { $0.from < $1.from }
+    }
+
+    /// The reports in which a node has had no majority since it last had one, oldest first.
+    private func minorityReports(of name: String) -> [Report] {
+        guard reports.contains(where: { !$0.isOfMajority }) else { return [] }
+        return [false, true].flatMap { isList in
+            reports.reversed().filter { $0.isList == isList && $0.reaches[name]?.isMiss == false }.prefix {
+                !$0.isOfMajority
+            }
+        }.sorted { $0.from < $1.from }
+    }
+
+    /// Whether a node has answered the console before and after one of these reports was asked for.
+    private func hasAnswered(_ name: String, during reports: [Report]) -> Bool {
+        guard let pulse = pulses[name], pulse.answer == .answers else { return false }
+        return reports.contains { pulse.since + Self.margin < $0.from && pulse.askedAt > $0.from + Self.margin }
+    }
+
+    private func lastMembers(_ name: String) -> Report? { reports.last { !$0.isList && $0.reaches[name] != nil } }
+
+    /// The only observer of some reports; nil if there are several.
+    private func soleObserver(of reports: [Report]) -> String? {
+        let named = Set(reports.map(\.observer)).subtracting([""])
+        return named.count > 1 ? nil : named.first ?? ""
+    }
+
+    // MARK: States, the first that applies
+
+    private func stray(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
+        guard let times = alone[old.name], names.count > 1, misses.last?.from ?? 0 <= times.upperBound,
+            pulses[old.name]?.isConfirmed != true
+        else { return nil }
+        return Verdict(
+            state: .stray, since: times.lowerBound, seenAt: times.upperBound, notBefore: provenAt[old.name],
+            evidence: "lists only itself, as after a start with an empty data directory")
+    }
+
+    /// A node that fails to answer the console, and that no other node has found since.
+    private func failing(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
+        guard let pulse = pulses[old.name], pulse.fails else { return nil }
+        let since = pulse.since + (pulse.answer == .silent ? Self.margin : 0)
+        // Even a node without a majority can confirm what the console sees itself, if it has reached this one until then.
+        let lost = reports.reversed().filter { $0.reaches[old.name] != nil && $0.to >= pulse.since }
+            .prefix { !$0.finds(old.name) }
+            .last {
+                $0.reaches[old.name] == .gone
+                    && links[Pair($0.observer, old.name)]?.workedAt ?? 0 > pulse.since - 20_000
+            }
+        let miss = misses.first { $0.to >= pulse.since } ?? (pulse.isConfirmed ? lost : nil)
+        let isMissed = miss != nil
+        guard isMissed || pulse.isConfirmed && !reports.contains(where: { $0.from >= since && $0.finds(old.name) })
+        else { return nil }
+        var verdict = Verdict(
+            state: .silent,
+            since: max(pulse.since, pulse.isConfirmed && foundAt[old.name] ?? 0 < since ? 0 : miss?.from ?? 0),
+            seenAt: pulse.askedAt, notBefore: [pulse.answeredAt, foundAt[old.name]].compactMap { $0 }.max(),
+            evidence: isMissed ? "answers neither us nor the other nodes" : "does not answer this console")
+        let hasEnded = [.down, .stopped].contains(old.state) && old.seenFrom == nil
+        guard pulse.answer == .refused || hasEnded else { return verdict }
+        // A drained node refuses connections too.
+        guard isMissed || hasEnded || memberGoneAt > pulse.since && drained[old.name] == nil
+        else {
+            (verdict.state, verdict.since) = (.unknown, pulse.askedAt)
+            verdict.evidence = "refuses connections; whether it has ended or is in maintenance, no other node has said"
+            return pulse.askedAt - pulse.since > (reports.contains(where: \.hasWaited) ? 15_000 : 5_000) ? verdict : nil
+        }
+        guard let state = ended(old, misses) else { return nil }
+        verdict.state = state
+        verdict.evidence = isMissed ? "refuses connections, and the other nodes have lost it" : "refuses connections"
+        return verdict
+    }
+
+    /// Whether a node that no longer runs was stopped on purpose; nil while the answer that tells is awaited.
+    private func ended(_ old: ClusterNode, _ misses: [Report]) -> ClusterNode.State? {
+        if old.state == .stopped || old.state == .draining || drained[old.name] != nil { return .stopped }
+        guard old.state == .running, let members = lastMembers(old.name), let first = misses.first,
+            let last = misses.last
+        else { return .down }
+        // RabbitMQ has stopped before its Erlang VM, as in `rabbitmqctl stop_app` or a shutdown.
+        if let times = stopped[old.name], first.from - times.upperBound < 3_000,
+            times.lowerBound - (provenAt[old.name] ?? 0) < 6_000
+        {
+            return .stopped
+        }
+        return members.from < first.from && last.from - members.from < 2_000 ? nil : .down
+    }
+
+    /// The smaller side of a split brain.
+    private func split(_ old: ClusterNode) -> Verdict? {
+        guard let apart = partitions[old.name], apart.count * 2 >= names.count, let listedAt else { return nil }
+        return Verdict(
+            state: .cutOff, since: listedAt, seenAt: listedAt,
+            evidence: "has stayed apart from \(apart.listed) since a partition")
+    }
+
+    /// A node that a majority misses.
+    private func missed(_ old: ClusterNode, _ misses: [Report], seenAt: Double) -> Verdict? {
+        let name = old.name
+        guard let first = misses.first, let last = misses.last else { return nil }
+        var verdict = Verdict(
+            state: .cutOff, since: first.from, seenAt: last.from, notBefore: foundAt[name],
+            evidence: "answers us, but not the other nodes")
+        if let own = minorityReports(of: name).last, own.to > first.from, pulses[name]?.fails != true,
+            // Its own report takes longer than those of the others. One from before a freeze or after it proves nothing.
+            old.state != .silent || own.from > seenAt
+                || minorityReports(of: name).contains(where: { $0.from > old.since ?? 0 && $0.to < last.from })
+        {
+            if !hasAnswered(name, during: misses) { verdict.seenAt = min(last.from, own.from) }
+            return [.down, .stopped].contains(old.state) && own.from - seenAt < 2_000 ? nil : verdict
+        }
+        verdict.seenFrom = soleObserver(of: misses) ?? (pulses[name] == nil ? "" : nil)
+        let observer = verdict.seenFrom.map { $0.isEmpty ? "the nodes that were asked" : $0 } ?? "the other nodes"
+        if let pulse = pulses[name] {
+            if pulse.answer == .outOfService, [.down, .stopped, .starting].contains(old.state) {
+                return Verdict(state: .starting, since: pulse.since, seenAt: pulse.askedAt, evidence: Self.outOfService)
+            }
+            // A node that has just returned answers before it has joined the others.
+            let isJoining = old.isAway && old.state != .cutOff && last.from - pulse.since < Self.joinTime
+            verdict.evidence = "answers us, but not \(observer)"
+            return hasAnswered(name, during: misses) && !isJoining ? verdict : nil
+        }
+        // A list that has waited does not tell for which of the missing nodes.
+        let isSilent = last.reaches[name] == .silent || last.hasWaited && ![.down, .stopped].contains(old.state)
+        guard let state = isSilent || old.state == .silent ? .silent : ended(old, misses)
+        else { return nil }
+        verdict.state = state
+        verdict.evidence =
+            state == .stopped
+            ? "is listed as not running"
+            : "does not answer \(observer); whether it runs is not known without its own address"
+        return verdict
+    }
+
+    /// A node that reaches no majority, and one that only such nodes miss.
+    private func outnumbered(_ old: ClusterNode, in cluster: Cluster) -> Verdict? {
+        let own = minorityReports(of: old.name)
+        guard let first = own.first, let last = own.last else {
+            guard [.down, .stopped, .silent].contains(old.state), pulses[old.name] == nil,
+                let last = reports.last(where: { $0.misses(old.name) }),
+                !reports.contains(where: { $0.finds(old.name) && $0.from > old.since ?? 0 })
+            else { return nil }
+            return Verdict(
+                state: old.state, since: last.from, seenAt: last.from, evidence: old.evidence, seenFrom: last.observer)
+        }
+        guard own.count > 1 || last.hasWaited, pulses[old.name]?.fails != true else { return nil }
+        let missed = cluster.nodes.filter { last.misses($0.name) }
+        var verdict = Verdict(state: .cutOff, since: first.from, seenAt: last.from, notBefore: foundAt[old.name])
+        let alive = missed.filter { peer in
+            [.running, .draining, .cutOff].contains(peer.state) && peer.since ?? 0 < last.from
+                && hasAnswered(peer.name, during: own) || old.state == .cutOff && foundAt[peer.name] ?? 0 > first.from
+        }
+        if !alive.isEmpty {
+            verdict.evidence = "answers us, but does not reach \(alive.map(\.name).listed)"
+            return verdict
+        }
+        // In a split brain it lists the others as not running, although their members answer it.
+        if old.state == .minority, last.isList {
+            (verdict.state, verdict.evidence) = (old.state, old.evidence)
+            return verdict
+        }
+        guard missed.contains(where: { pulses[$0.name] == nil && foundAt[$0.name] ?? 0 <= last.from }) else {
+            return nil
+        }
+        verdict.state = .minority
+        verdict.evidence = "does not reach \(missed.map(\.name).listed); whether they run is not known"
+        return verdict
+    }
+
+    /// A node that answers, or that is found.
+    private func serving(_ old: ClusterNode, seenAt: Double, wasWell: Bool) -> Verdict? {
+        let name = old.name
+        let pulse = pulses[name].flatMap { $0.fails ? nil : $0 }
+        let found = reports.last { $0.finds(name) }
+        guard let time = [pulse?.askedAt, found?.from].compactMap({ $0 }).max() else { return nil }
+        let since = max(pulse?.since ?? 0, found?.to ?? 0)
+        if let since = drained[name], let listedAt {
+            return Verdict(
+                state: .draining, since: since, seenAt: listedAt, notBefore: provenAt[name],
+                evidence: "is listed as drained")
+        }
+        if pulse?.answer == .outOfService {
+            return old.isAway
+                ? Verdict(state: .starting, since: since, seenAt: time, evidence: Self.outOfService)
+                : nil
+        }
+        if let times = stopped[name], time - times.upperBound < Self.joinTime || old.state == .degraded {
+            return times.upperBound - times.lowerBound > (old.state == .running ? 4_000 : 1_500)
+                ? Verdict(
+                    state: .degraded, since: times.lowerBound, seenAt: times.upperBound, notBefore: provenAt[name],
+                    evidence: "is connected, but its members of quorum queues do not run") : nil
+        }
+        if !wasWell {
+            // The others list an emptied node as running, so one that returns must show that it has its data.
+            guard let found, found.to > seenAt,
+                found.isOfMajority || ![.cutOff, .minority, .unknown].contains(old.state),
+                provenAt[name].map({ $0 >= seenAt }) != false
+                    || reports.contains(where: { $0.finds(name) && $0.from > seenAt && found.from - $0.from > 6_000 })
+            else { return nil }
+        }
+        return Verdict(
+            state: .running, since: since, seenAt: time,
+            evidence: pulses[name]?.isConfirmed == true ? "answers the other nodes, but not this console" : "")
+    }
+
+    /// When a node was last found, or answered the console.
+    func lastSign(of name: String) -> Double {
+        max(foundAt[name] ?? -.infinity, pulses[name]?.answeredAt ?? -.infinity)
+    }
+
+    // MARK: Links
+
+    /// The links that are cut between nodes that run, each with the first and the last time at which that is shown.
+    func cutLinks(in cluster: Cluster, at now: Double) -> [Pair: (since: Double, seenAt: Double)] {
+        let running = cluster.nodes.filter(\.isServing)
+        var cut: [Pair: (since: Double, seenAt: Double)] = [:]
+        let misses = reports.filter { $0.isOfMajority && $0.hasMiss }
+        for (node, other) in running.flatMap({ node in running.map { (node, $0) } }) where node.name != other.name {
+            let pair = Pair(node.name, other.name)
+            if let idle = links[pair]?.idle, idle.upperBound - idle.lowerBound > 4_000, now - idle.upperBound < 8_000,
+                idle.upperBound - max(node.since ?? 0, other.since ?? 0) > 15_000
+            {
+                cut[pair] = cut[pair] ?? (idle.lowerBound - 5_000, idle.upperBound - Self.trafficAge)
+            }
+            let isKnown = cluster.cutLinks.contains { $0.between == [pair.one, pair.other] }
+            for isList in [false, true] where !misses.isEmpty {
+                /// The first and the last time at which an observer has missed a node that others have found meanwhile.
+                func dispute(_ node: ClusterNode, by observer: String) -> (since: Double, seenAt: Double)? {
+                    let after = max(node.since ?? 0, observer.isEmpty ? 0 : links[pair]?.workedAt ?? 0)
+                    let own = misses.filter {
+                        $0.isList == isList && $0.observer == observer && $0.misses(node.name) && $0.from > after
+                    }
+                    guard let first = own.first, let last = own.last, now - last.to < 15_000 else { return nil }
+                    let isFound = reports.contains {
+                        $0.isList == isList && $0.finds(node.name) && $0.from > first.from + Self.margin
+                            && $0.to < max(last.from, last.to - Self.margin)
+                    }
+                    return isFound || isKnown ? (first.from, last.from) : nil
+                }
+                var times = dispute(other, by: node.name)
+                // Behind a load balancer, the answers that miss one end come from the other, and take turns.
+                if times == nil, let there = dispute(other, by: ""), let back = dispute(node, by: ""),
+                    max(there.since, back.since) < min(there.seenAt, back.seenAt) || isKnown
+                {
+                    times = (max(there.since, back.since), min(there.seenAt, back.seenAt))
+                }
+                guard let times, times.seenAt > cut[pair]?.seenAt ?? -.infinity else { continue }
+                cut[pair] = times
+            }
+        }
+        return cut
+    }
+
+    /// Whether the answers show a working link now.
+    func isConfirmed(_ pair: Pair, at now: Double) -> Bool {
+        guard let link = links[pair], let workedAt = link.workedAt, link.idle == nil, now - workedAt < 20_000 else {
+            return false
+        }
+        return !reports.contains { $0.from > workedAt && $0.misses(pair.one) != $0.misses(pair.other) }
+    }
+
+    /// Whether a node is silent, and the others have not given up on it yet. That takes them a minute.
+    func hasHangingLists(_ cluster: Cluster, at now: Double) -> Bool {
+        let isWaiting = reports.contains { report in
+            guard report.hasWaited || report.reaches.values.contains(.silent), now - report.to < 15_000 else {
+                return false
+            }
+            // Behind a load balancer, a fast answer may come from a node that reaches all.
+            let later = reports.count {
+                $0.observer == report.observer && $0.isList && !$0.hasWaited && $0.from > report.from
+            }
+            return later < (report.observer.isEmpty && !cluster.cutLinks.isEmpty ? 8 : 1)
+        }
+        let isExplained = !cluster.cutLinks.isEmpty || cluster.nodes.contains { $0.state != .running }
+        if isWaiting, isExplained || reports.contains(where: \.hasWaited) { return true }
+        return cluster.nodes.contains { node in
+            node.state == .silent && !reports.contains { $0.isList && !$0.hasWaited && $0.from > node.since ?? 0 }
+        }
+    }
+
+    /// Whether the answers of a node with another view of the cluster take turns with those of the others.
+    func isDivided(_ cluster: Cluster) -> Bool {
+        reports.suffix(12).contains { $0.observer.isEmpty }
+            && cluster.nodes.contains { [.cutOff, .stray].contains($0.state) && $0.seenFrom == nil }
+    }
+
+    /// What a node has answered itself.
+    func contact(_ name: String) -> Cluster.Contact {
+        var contact = Cluster.Contact(heartbeat: pulses[name]?.answer, replyTime: pulses[name]?.replyTime ?? 0)
+        guard pulses[name]?.fails != true else { return contact }
+        for report in reports where report.observer == name {
+            for other in report.reaches.keys where other != name && (report.misses(other) || report.finds(other)) {
+                contact.reaches[other] = report.finds(other)
+            }
+        }
+        return contact
+    }
+}

@@ -1,0 +1,235 @@
+import WarrenManagementModel
+
+/// What the nodes have lately answered of themselves and of each other. ``verdict(on:at:)`` draws the conclusions. Times are
+/// milliseconds of the monitor.
+struct NodeEvidence: Sendable {
+    /// The heartbeats of one node since their answer last changed.
+    struct Pulse: Sendable {
+        var answer: Heartbeat
+        var since: Double
+        /// When the last heartbeat that was answered was sent.
+        var answeredAt: Double?
+        var askedAt: Double
+        var replyTime: Double
+        /// Whether it has failed twice, and another node has answered in between: then it is not the console's network.
+        var isConfirmed = false
+
+        var fails: Bool { answer == .refused || answer == .silent }
+    }
+
+    /// One list of nodes, or one list of the members of a quorum queue.
+    struct Report: Sendable {
+        /// Empty if it is not known.
+        let observer: String
+        let isList: Bool
+        let from, to: Double
+        let reaches: [String: NodeSignal.Reach]
+        /// False if the observer misses most of the nodes. Then it may be the one that is cut off, and proves nothing
+        /// against the others.
+        let isOfMajority: Bool
+
+        /// RabbitMQ waits 5 s or more for a silent node, except in the status of a quorum queue on 4.3.
+        var hasWaited: Bool { to - from > NodeEvidence.waitTime }
+
+        func misses(_ name: String) -> Bool { reaches[name]?.isMiss == true }
+        /// RabbitMQ 3.13.7 waits 5 s, and then lists the silent node as running. Later releases wait 10 s, and name it.
+        func finds(_ name: String) -> Bool {
+            reaches[name]?.isMiss == false && !(isList && hasWaited && (to - from < 9_000 || !hasMiss))
+        }
+
+        var hasMiss: Bool { reaches.values.contains(where: \.isMiss) }
+    }
+
+    /// Two nodes, in the order of their names.
+    struct Pair: Hashable, Sendable, Comparable {
+        let one, other: String
+
+        init(_ one: String, _ other: String) { (self.one, self.other) = (min(one, other), max(one, other)) }
+        static func < (left: Pair, right: Pair) -> Bool { (left.one, left.other) < (right.one, right.other) }
+    }
+
+    static let waitTime = 3_500.0
+    /// How long a report is kept. RabbitMQ 4.2.5 takes 24 s for one in which two members are silent.
+    private static let reportLifetime = 30_000.0
+    /// The rate of a link compares two samples, which are 5 s apart and up to 5 s old.
+    static let trafficAge = 10_000.0
+
+    /// The nodes of the last list, or else the members of quorum queues.
+    private(set) var names: Set<String> = []
+    /// When the last list of nodes was asked for.
+    private(set) var listedAt: Double?
+    /// The nodes that are listed as drained, and when that answer first came.
+    private(set) var drained: [String: Double] = [:]
+    private(set) var partitions: [String: [String]] = [:]
+    private(set) var pulses: [String: Pulse] = [:]
+    /// In the order in which they were asked for.
+    private(set) var reports: [Report] = []
+    /// When a majority last found each node.
+    private(set) var foundAt: [String: Double] = [:]
+    /// When each node last showed that it has its data: its member of a queue ran, or it listed the others. A node that
+    /// could show it has an entry.
+    private(set) var provenAt: [String: Double] = [:]
+    /// Since when the members of a node have been reported as stopped, and until when.
+    private(set) var stopped: [String: ClosedRange<Double>] = [:]
+    /// The nodes that list only themselves, and when they first and last did.
+    private(set) var alone: [String: ClosedRange<Double>] = [:]
+    /// When each link was last known to work, and between which times the lists since have shown it without traffic.
+    private(set) var links: [Pair: (workedAt: Double?, idle: ClosedRange<Double>?)] = [:]
+    /// When a node last failed to report members, because the node of one was gone.
+    private(set) var memberGoneAt = -Double.infinity
+    /// When an answer last differed from the earlier ones.
+    private(set) var changedAt: Double?
+    /// When the newest request that had an answer was sent.
+    private var heardAt = -Double.infinity
+
+    mutating func record(_ signal: NodeSignal, known: Cluster) {
+        switch signal.answer {
+        case .heartbeat(let answer): record(answer, signal)
+        case .members(let members):
+            if members.isEmpty { memberGoneAt = signal.from }
+            // A queue that is being deleted has stopped all its members.
+            guard members.values.contains(.up) else { break }
+            if listedAt == nil { names.formUnion(members.keys) }
+            add(members, signal, isList: false)
+        case .list(let listed, let drained, let statistics):
+            if isStray(listed, known: known), let name = listed.keys.first {
+                if alone[name] == nil { changedAt = signal.to }
+                alone[name] =
+                    min(
+                        alone[name]?.lowerBound ?? .infinity, signal.from)...max(
+                        alone[name]?.upperBound ?? 0, signal.from)
+            } else {
+                record(listed, drained: drained, statistics, signal)
+            }
+        }
+        if signal.isAnswered { heardAt = max(heardAt, signal.from) }
+    }
+
+    /// Whether a list comes from a node that has left its cluster. The others can be forgotten only while they are away.
+    func isStray(_ listed: [String: NodeSignal.Reach], known: Cluster) -> Bool {
+        guard listed.count == 1, let name = listed.keys.first, names.count > 1, names.contains(name) else {
+            return false
+        }
+        // In the end it is the cluster, if no other node is heard of.
+        if let times = alone[name], times.upperBound - max(times.lowerBound, foundAt.values.max() ?? 0) > 600_000 {
+            return false
+        }
+        // A node that has run all the time is what is left of the cluster, unless another one serves too.
+        return known.nodes.contains { $0.name == name ? ![.running, .minority].contains($0.state) : $0.isServing }
+    }
+
+    /// Drops the answers of a node, because they may have come from another one.
+    mutating func forget(_ name: String) {
+        pulses[name] = nil
+        reports.removeAll { $0.observer == name }
+        links = links.filter { $0.key.one != name && $0.key.other != name }
+    }
+
+    /// Drops what says something about the present, after a time in which nothing was heard.
+    mutating func forgetPresent() { (pulses, reports, drained, partitions, stopped) = ([:], [], [:], [:], [:]) }
+
+    mutating func expire(at now: Double) {
+        reports.removeAll { now - $0.to > Self.reportLifetime }
+        pulses = pulses.filter { now - $0.value.askedAt < 10_000 }
+    }
+
+    private mutating func record(_ answer: Heartbeat, _ signal: NodeSignal) {
+        guard !signal.node.isEmpty else { return }
+        let old = pulses[signal.node]
+        // A node that thaws answers a heartbeat that was sent while it was frozen.
+        var pulse = Pulse(
+            answer: answer, since: answer == .answers ? signal.to : signal.from,
+            answeredAt: answer == .answers ? signal.from : old?.answeredAt, askedAt: signal.from,
+            replyTime: signal.to - signal.from)
+        if let old, old.answer == answer {
+            // Failures count only from a time at which the console's network is known to have worked.
+            if pulse.fails ? heardAt > old.since : pulse.replyTime < 2_000 { pulse.since = old.since }
+            pulse.isConfirmed = pulse.fails && signal.from - pulse.since >= 1_000
+        } else if old != nil || answer != .answers {
+            changedAt = signal.to
+        }
+        pulses[signal.node] = pulse
+    }
+
+    private mutating func record(
+        _ listed: [String: NodeSignal.Reach], drained: [String], _ statistics: NodeSignal.Statistics?,
+        _ signal: NodeSignal
+    ) {
+        // The first answer behind a load balancer may have come from the stray node.
+        if names.count == 1, listed.count > 1, signal.node.isEmpty || !names.contains(signal.node), let listedAt,
+            let name = names.first, listed[name] != nil
+        {
+            alone[name] = listedAt...listedAt
+        }
+        let report = add(listed, signal, isList: true)
+        guard signal.from >= listedAt ?? -.infinity else { return }
+        (names, listedAt) = (Set(listed.keys), signal.from)
+        if report.isOfMajority {
+            self.drained = Dictionary(drained.map { ($0, self.drained[$0] ?? signal.to) }) { $1 }
+        }
+        // Behind a load balancer it would have answered by now.
+        alone = alone.filter { name, times in
+            names.contains(name)
+                && reports.count { $0.isList && $0.observer.isEmpty && $0.from > times.upperBound } < 20
+        }
+        guard let statistics else { return }
+        partitions = statistics.partitions
+        let traffic = statistics.traffic
+        for (name, peers) in traffic {
+            for (peer, flows) in peers where name < peer {
+                let pair = Pair(name, peer)
+                guard let back = traffic[peer]?[name] else { continue }
+                if flows && back {
+                    links[pair] = (max(links[pair]?.workedAt ?? -.infinity, signal.from - Self.trafficAge), nil)
+                } else if !flows, !back, peers.values.contains(true), traffic[peer]?.values.contains(true) == true {
+                    // Raft's heartbeats never let a link rest. Without traffic on another one, a node's figures are old.
+                    links[pair] = (links[pair]?.workedAt, (links[pair]?.idle?.lowerBound ?? signal.from)...signal.from)
+                }
+            }
+        }
+    }
+
+    @discardableResult
+    private mutating func add(_ reaches: [String: NodeSignal.Reach], _ signal: NodeSignal, isList: Bool) -> Report {
+        let found = reaches.filter { !$0.value.isMiss }.keys
+        // No node misses itself.
+        let observer = signal.node.isEmpty && found.count == 1 && reaches.count >= names.count ? found.first : nil
+        let report = Report(
+            observer: observer ?? signal.node, isList: isList, from: signal.from, to: signal.to, reaches: reaches,
+            isOfMajority: found.count * 2 >= reaches.count)
+        let earlier = reports.indices.filter { reports[$0].observer == report.observer && reports[$0].isList == isList }
+        // Behind a load balancer different answers may take turns, and the queues may have different members.
+        let compared = earlier.suffix(report.observer.isEmpty ? 6 : 1).map { reports[$0] }
+        func agrees(_ other: Report) -> Bool {
+            other.hasWaited == report.hasWaited && reaches.allSatisfy { other.reaches[$0.key] ?? $0.value == $0.value }
+        }
+        if !compared.contains(where: agrees), !compared.isEmpty || !reaches.values.allSatisfy({ $0 == .up }) {
+            changedAt = signal.to
+        }
+        if earlier.count >= (report.observer.isEmpty ? 24 : 8) { reports.remove(at: earlier[0]) }
+        reports.insert(report, at: reports.lastIndex { $0.from <= report.from }.map { $0 + 1 } ?? 0)
+        for (name, reach) in reaches {
+            if !isList || name == report.observer { provenAt[name] = provenAt[name] ?? -.infinity }
+            if !isList, report.from >= stopped[name]?.upperBound ?? 0,
+                reach != .stopped || report.from > provenAt[name] ?? 0
+            {
+                stopped[name] = reach == .stopped ? (stopped[name]?.lowerBound ?? report.from)...report.from : nil
+            }
+            guard report.finds(name) else { continue }
+            if report.isOfMajority, reach == .up { foundAt[name] = max(foundAt[name] ?? 0, report.from) }
+            if isList ? name == report.observer : reach == .up {
+                provenAt[name] = max(provenAt[name] ?? 0, report.from)
+                if report.from > alone[name]?.upperBound ?? .infinity { alone[name] = nil }
+            }
+            guard !report.observer.isEmpty, name != report.observer else { continue }
+            let pair = Pair(name, report.observer)
+            links[pair] = (max(links[pair]?.workedAt ?? 0, report.from), nil)
+        }
+        return report
+    }
+}
+
+extension NodeSignal {
+    /// Whether it shows that the console reaches the broker.
+    var isAnswered: Bool { answer != .heartbeat(.refused) && answer != .heartbeat(.silent) }
+}

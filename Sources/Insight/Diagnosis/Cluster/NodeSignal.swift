@@ -1,0 +1,83 @@
+package import WarrenManagementModel
+
+/// One answer of one node about its cluster. Times are milliseconds of the monitor.
+package struct NodeSignal: Hashable, Sendable, Codable {
+    /// How the answering node finds a node.
+    package enum Reach: String, Hashable, Sendable, Codable {
+        /// It answers.
+        case up
+        /// It answers, and its member of the queue does not run.
+        case stopped
+        /// It is connected, and did not answer in time.
+        case silent
+        /// It is not connected, or RabbitMQ does not run on it.
+        case gone
+    }
+
+    /// What a list of nodes has only with its statistics. Each node reports these about itself.
+    package struct Statistics: Hashable, Sendable, Codable {
+        /// The nodes from which each one has stayed apart since a partition. Only Mnesia does that.
+        var partitions: [String: [String]] = [:]
+        /// The peers that each one has lately heard from (true), or has not (false).
+        var traffic: [String: [String: Bool]] = [:]
+        /// Milliseconds since each one started.
+        var uptimes: [String: Int] = [:]
+    }
+
+    /// What a node has answered.
+    package enum Answer: Hashable, Sendable, Codable {
+        /// Whether it serves.
+        case heartbeat(Heartbeat)
+        /// The members of a quorum queue. Before 4.3, RabbitMQ names none if the node of one is gone.
+        case members([String: Reach])
+        /// The list of nodes, and those of them that are marked as drained.
+        case list([String: Reach], drained: [String], statistics: Statistics? = nil)
+    }
+
+    /// The node that has answered; empty if that is not known, as behind a load balancer.
+    package var node: String
+    /// When it was asked.
+    package var from: Double
+    /// When the answer came.
+    package var to: Double
+    package var answer: Answer
+
+    package init(node: String, from: Double, to: Double, answer: Answer) {
+        (self.node, self.from, self.to, self.answer) = (node, from, to, answer)
+    }
+}
+
+extension NodeSignal.Answer {
+    package init(_ members: [ReplicaStatus]) {
+        self = .members(Dictionary(members.map { ($0.node, NodeSignal.Reach($0)) }) { $1 })
+    }
+
+    package init(_ nodes: [NodeInfo]) {
+        var statistics = NodeSignal.Statistics()
+        for node in nodes {
+            if !node.partitions.isEmpty { statistics.partitions[node.name] = node.partitions }
+            // A node that does not run may still be listed with its last figures.
+            guard node.running != false else { continue }
+            statistics.uptimes[node.name] = node.uptime
+            statistics.traffic[node.name] = node.peerTraffic?.filter { peer in nodes.contains { $0.name == peer.key } }
+        }
+        self = .list(
+            Dictionary(nodes.map { ($0.name, $0.running == false ? .gone : .up) }) { $1 },
+            drained: nodes.filter { $0.beingDrained == true }.map(\.name),
+            statistics: statistics == NodeSignal.Statistics() ? nil : statistics)
+    }
+}
+
+extension NodeSignal.Reach {
+    /// The words are those of RabbitMQ 3.13.7 to 4.3.6.
+    package init(_ member: ReplicaStatus) {
+        self =
+            switch member.state {
+            case "noproc": .stopped
+            case "noconnection", "nodedown": .gone
+            default: member.isUp ? .up : .silent
+            }
+    }
+
+    package var isMiss: Bool { self == .silent || self == .gone }
+}

@@ -1,0 +1,94 @@
+import WarrenManagementModel
+
+/// How long a queue confirmed nothing around a loss: from the last confirm before to the first one after.
+package enum Outage: Hashable, Sendable {
+    /// Confirms are not measured here, or were not recorded around the loss.
+    case notMeasured
+    /// The queue had no confirms before the loss, so an outage cannot be measured.
+    case idle
+    /// No pause was longer than usual for this queue.
+    case none
+    /// A pause longer than usual, which is over.
+    case ended(from: Double, to: Double)
+    /// A pause longer than usual that is not over yet.
+    case lasting(from: Double, to: Double)
+
+    /// How long, milliseconds.
+    package var milliseconds: Double? {
+        switch self {
+        case .ended(let from, let to), .lasting(let from, let to): to - from
+        case .notMeasured, .idle, .none: nil
+        }
+    }
+
+    /// The time in which nothing was confirmed, without an end while the outage lasts.
+    package var gap: (from: Double, to: Double?)? {
+        switch self {
+        case .ended(let from, let to): (from, to)
+        case .lasting(let from, _): (from, nil)
+        case .notMeasured, .idle, .none: nil
+        }
+    }
+
+    /// Whether confirms come again, or never stopped.
+    package var isOver: Bool { if case .lasting = self { false } else { true } }
+}
+
+extension ClusterLog.Queue {
+    /// The time before the loss in which the usual pause is measured, milliseconds.
+    private static let baselineSpan = 5_000.0
+    /// Of the demo's pauses only the last so many count, because it publishes more often shortly before a fault.
+    private static let demoPauses = 100
+    /// A pause that begins more than this after the loss has another cause, milliseconds.
+    private static let reach = Loss.reach
+
+    /// The outage that a loss caused. `floor`: confirms before this time are ignored, because they belong to the
+    /// previous loss.
+    package func outage(of loss: Loss, now: Double, notBefore floor: Double = -.infinity, isDemo: Bool) -> Outage {
+        let begin = loss.earliest
+        guard let track, !track.buckets.isEmpty else { return .notMeasured }
+        if let last = track.lastConfirm, last < track.start {
+            // The queue has been silent for so long that the bucket of its last confirm was dropped.
+            let isOfThis = last >= begin - Self.baselineSpan && last < loss.at + Self.reach
+            return isOfThis ? .lasting(from: last, to: now) : .idle
+        }
+        guard track.start < begin else { return .notMeasured }
+        let from = max(begin - Self.baselineSpan, min(floor, begin - Loss.lead), track.start)
+        let confirms = track.buckets.indices.filter { (track.buckets[$0] ?? 0) > 0 && track.time(of: $0) >= from }
+            .map(track.time)
+        guard let first = confirms.first, first < begin else { return .idle }
+        var before: [Double] = []
+        var worst: (from: Double, to: Double)?
+        // The longest pause of which a part was not recorded.
+        var unknown = 0.0
+        for (earlier, later) in zip(confirms, confirms.dropFirst()) {
+            let pause = later - earlier
+            if later < begin {
+                before.append(pause)
+            } else if earlier < loss.at + Self.reach, pause > (worst.map { $0.to - $0.from } ?? 0) {
+                if track.hasHole(from: earlier, to: later) {
+                    unknown = max(unknown, pause)
+                } else {
+                    worst = (earlier, later)
+                }
+            }
+        }
+        // Allow 25 % for random variation, and one bucket for the precision of the times.
+        let threshold = (before.suffix(isDemo ? Self.demoPauses : .max).max() ?? 0) * 1.25 + ConfirmTrack.width
+        if let last = confirms.last, last < loss.at + Self.reach {
+            if let recoveredAt, recoveredAt - last > threshold { return .ended(from: last, to: recoveredAt) }
+            if recoveredAt == nil, now - last > threshold + ConfirmTrack.width { return .lasting(from: last, to: now) }
+        }
+        guard let worst, worst.to - worst.from > threshold else { return unknown > threshold ? .notMeasured : .none }
+        return .ended(from: worst.from, to: worst.to)
+    }
+}
+
+extension ConfirmTrack {
+    /// Whether something between two times was not recorded.
+    fileprivate func hasHole(from: Double, to: Double) -> Bool {
+        let first = max(0, Int(((from - start) / Self.width).rounded().clamped))
+        let last = min(buckets.count, Int(((to - start) / Self.width).rounded().clamped))
+        return first < last && buckets[first..<last].contains(nil)
+    }
+}

@@ -1,0 +1,87 @@
+package import WarrenManagementModel
+
+/// The leader of a queue and the state of its members at one moment.
+package struct QueueLeadership: Hashable, Sendable, Codable {
+    /// Which queue.
+    package var id: QueueID
+    /// "classic", "quorum" or "mirrored".
+    package var type: String
+    /// The leader's node; nil while the queue has no leader.
+    package var leader: String?
+    /// The nodes that hold the queue's contents.
+    package var members: [String]
+    /// The members that are up.
+    package var online: [String]
+    /// Whether it survives a restart of its node; nil if the broker does not say.
+    package var isDurable: Bool?
+    /// The leader's term; nil if unknown.
+    package var term: Int?
+    /// The state that each member reports of itself; empty if the broker does not tell.
+    package var replicas: [ReplicaStatus] = []
+
+    /// Combines the queue's own state and that of its members.
+    package init(_ queue: QueueInfo, replicas: [ReplicaStatus] = []) {
+        (id, isDurable) = (queue.id, queue.durable)
+        let mirrors = queue.mirrors ?? []
+        type = mirrors.isEmpty ? queue.type ?? "classic" : "mirrored"
+        members = queue.members ?? ([queue.node].compactMap { $0 } + mirrors)
+        leader = queue.isDown ? nil : queue.leader ?? queue.node
+        online = queue.online ?? (queue.isDown ? [] : members)
+        apply(replicas)
+    }
+
+    /// Takes what the members report of themselves; nothing if there are no reports.
+    mutating func apply(_ replicas: [ReplicaStatus]) {
+        self.replicas = replicas
+        if !replicas.isEmpty {
+            let leading = replicas.filter { $0.state == "leader" }.max { ($0.term ?? 0) < ($1.term ?? 0) }
+            (leader, term) = (leading?.node, leading?.term)
+            // The queue's own lists are older, and count the stopped member of a drained node as online.
+            (members, online) = (replicas.map(\.node), replicas.filter(\.isUp).map(\.node))
+        }
+        // The last leader goes on calling itself the leader, but can confirm nothing.
+        if isInMinority { leader = nil }
+    }
+
+    /// Whether the queue needs a majority of its members, and fewer are up.
+    var isInMinority: Bool { Self.isMinority(type: type, online: online, of: members) }
+
+    static func isMinority(type: String, online: [String], of members: [String]) -> Bool {
+        ["quorum", "stream"].contains(type) && members.count > 1 && online.count * 2 <= members.count
+    }
+
+    /// Whether several nodes hold the queue's contents.
+    var isReplicated: Bool { type != "classic" || members.count > 1 }
+
+    /// Whether it works only while most of its members are up.
+    var needsMajority: Bool { ["quorum", "stream"].contains(type) }
+
+    /// The members that run, vote and have the leader's log. Under load every follower is a little behind.
+    package var caughtUp: [String] {
+        let lagging = lag.filter { $0.entries > 1_000 }.map(\.node)
+        return online.filter { node in
+            !lagging.contains(node) && replicas.first { $0.node == node }?.membership ?? "voter" == "voter"
+        }
+    }
+
+    /// How many log entries each member is behind the leader. Members that do not report their log are left out.
+    package var lag: [(node: String, entries: Int)] {
+        let newest = replicas.first { $0.node == leader }?.lastLogIndex ?? replicas.compactMap(\.lastLogIndex).max()
+        guard let newest else { return [] }
+        return replicas.compactMap { replica in
+            (replica.lastWritten ?? replica.lastLogIndex).map { (replica.node, max(0, newest.saturating(minus: $0))) }
+        }
+    }
+}
+
+extension QueueInfo {
+    /// Whether the state says that the queue serves no clients.
+    package var isDown: Bool { ["down", "stopped", "crashed", "minority"].contains(self.state) }
+}
+
+extension Int {
+    package func saturating(minus other: Int) -> Int {
+        let (result, overflows) = subtractingReportingOverflow(other)
+        return overflows ? (other > 0 ? .min : .max) : result
+    }
+}

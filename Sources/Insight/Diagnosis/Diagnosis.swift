@@ -1,0 +1,51 @@
+/// Seconds on the clock of the caller, which counts from any fixed moment.
+package typealias Seconds = Double
+
+/// Turns what was read from a broker into a log of problems. It has no clock and no sockets: the same readings at the same
+/// times give the same log.
+///
+/// ```swift
+/// var diagnosis = Diagnosis()
+/// diagnosis.record(.queues(queues), at: 5)
+/// diagnosis.evaluate(at: 5)
+/// for problem in diagnosis.log.open { print(problem.subject.name, problem.cause.summary) }
+/// ```
+///
+/// The caller reads every ``Source`` again and again, and the objects in ``requests``.
+package struct Diagnosis: Sendable {
+    /// The default of ``init(patience:wallClock:)``.
+    package static let defaultPatience: Seconds = 60
+
+    /// The result of the last ``evaluate(at:)``.
+    package private(set) var log = ProblemLog()
+    /// What the rules need to know about single objects, the most urgent first.
+    package private(set) var requests: [Request] = []
+    private var observations = Observations()
+    private let patience: Seconds
+    private let wallClock: Seconds
+
+    /// - Parameters:
+    ///   - patience: How long a consumer may hold a message before that counts as a problem, unless it is known to take
+    ///     longer. All other waiting times are multiples of this.
+    ///   - wallClock: Seconds since 1970 at time 0.
+    package init(patience: Seconds = defaultPatience, wallClock: Seconds = 0) {
+        (self.patience, self.wallClock) = (patience, wallClock)
+    }
+
+    /// Stores a reading. The log changes with the next ``evaluate(at:)``.
+    package mutating func record(_ reading: Reading, at now: Seconds) { observations.record(reading, at: now) }
+
+    /// Applies every rule, and begins and ends problems.
+    package mutating func evaluate(at now: Seconds) {
+        let facts = Facts(observations, open: log.open, patience: patience, now: now, wallClock: wallClock)
+        log.update(with: Problem.Kind.allCases.flatMap { $0.rule.find(in: facts) }, facts)
+        requests = Request.all(facts)
+    }
+}
+
+/// One call of a ``Diagnosis``. A list of them is a recording, from which the same log can be made again.
+package enum DiagnosisStep: Sendable, Codable {
+    case begin(wallClock: Seconds)
+    case record(Reading, at: Seconds)
+    case evaluate(at: Seconds)
+}

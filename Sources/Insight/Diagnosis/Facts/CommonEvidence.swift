@@ -1,0 +1,102 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// What becomes of a message that a queue dead-letters.
+enum DeadLetterFate: Hashable, Sendable {
+    /// The names may be missing if the route is not known.
+    case kept(in: [String])
+    case noExchange
+    /// The policy that names the exchange is outranked by another.
+    case displaced(policy: String)
+    case missingExchange(String)
+    /// `key` is nil if the messages keep keys that are not known.
+    case noRoute(exchange: String, key: String?)
+
+    var isLost: Bool { if case .kept = self { false } else { true } }
+
+    /// Whether a dead-letter exchange is set, and does not work.
+    var isBroken: Bool { isLost && self != .noExchange }
+
+    /// The exchange, as an object of a problem in this virtual host.
+    func objects(in vhost: String) -> [BrokerObject] {
+        switch self {
+        case .kept(let queues): queues.map { BrokerObject(.queue, $0, in: vhost) }
+        case .noExchange, .displaced, .noRoute("", _): []
+        case .missingExchange(let exchange), .noRoute(let exchange, _): [BrokerObject(.exchange, exchange, in: vhost)]
+        }
+    }
+
+    /// "they go to orders.dlq", or why they are lost.
+    var clause: String {
+        switch self {
+        case .kept(let queues): queues.isEmpty ? "they are dead-lettered" : "they go to \(queues.listed)"
+        case .noExchange: "no dead-letter exchange"
+        case .displaced(let policy): "another policy outranks \(policy), which sets its dead-letter exchange"
+        case .missingExchange(let exchange): "the dead-letter exchange \(exchange) does not exist"
+        case .noRoute("", let key): "the dead-letter queue \(key ?? "named by their key") does not exist"
+        case .noRoute(let exchange, let key): "\(exchange) has no binding\(key.map { " for the key \($0)" } ?? "")"
+        }
+    }
+
+    var remedy: Remedy? {
+        switch self {
+        case .kept: nil
+        case .noExchange: Remedy("Give the queue a dead-letter exchange with a policy, so that such messages are kept.")
+        case .displaced(let policy):
+            Remedy("Only one policy applies to a queue. Give \(policy) the higher priority, or merge the two.")
+        case .missingExchange(let exchange): Remedy("Declare the exchange \(exchange) and bind a queue to it.")
+        case .noRoute("", _): Remedy("Declare that queue, or correct dead-letter-routing-key.")
+        case .noRoute(let exchange, let key):
+            Remedy(
+                "Bind a queue to \(exchange)\(key.map { " with the key \($0)" } ?? ""), or set dead-letter-routing-key."
+            )
+        }
+    }
+}
+
+enum QueueLimit: Hashable, Sendable {
+    case messages(Int)
+    case bytes(Int)
+
+    var words: String {
+        switch self {
+        case .messages(let count): count.counting("message")
+        case .bytes(let count): Figures.bytes(count)
+        }
+    }
+}
+
+/// When a growing queue will reach its limit.
+struct Forecast: Hashable, Sendable {
+    let limit: QueueLimit
+    let seconds: Seconds
+    let refuses: Bool
+    let fate: DeadLetterFate
+
+    var sentence: String {
+        let then =
+            refuses
+            ? "refuses publishes" : fate.isLost ? "drops its oldest messages" : "dead-letters its oldest messages"
+        return "In \(seconds.asAge) the queue reaches its limit of \(limit.words), and then \(then)."
+    }
+}
+
+extension Double {
+    /// These seconds in whole units: "45s", "12m".
+    var asAge: String { Figures.wholeAge(.seconds(Swift.max(0, Swift.min(1e9, self + 0.5)))) }
+
+    /// This rate of messages: "2.5 messages/s".
+    var messagesPerSecond: String { perSecond.replacing("/", with: " messages/") }
+
+    /// This rate with its unit: "2.5/s", or "3/min" if that would be less than 0.1.
+    var perSecond: String {
+        self > 0 && self < 0.1 ? "\(Figures.rate(Swift.max(0.1, self * 60)))/min" : "\(Figures.rate(self))/s"
+    }
+}
+
+extension [String] {
+    /// "a", "a and b", "a, b and 3 more".
+    package var listed: String {
+        count > 2 ? "\(self[0]), \(self[1]) and \((count - 2).grouped) more" : joined(separator: " and ")
+    }
+}

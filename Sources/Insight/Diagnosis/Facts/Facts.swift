@@ -1,0 +1,144 @@
+import WarrenManagementModel
+import WarrenTopology
+
+/// What the rules see: the observations at one moment, and what follows from them. Each conclusion is drawn at most once.
+final class Facts {
+    let observed: Observations
+    /// See ``Diagnosis/init(patience:wallClock:)``.
+    let patience: Seconds
+    let now: Seconds
+    let wallClock: Seconds
+    private let open: [Problem.Key: Problem]
+    private var known: [QueueID: QueueFacts] = [:]
+
+    init(_ observed: Observations, open: [Problem], patience: Seconds, now: Seconds, wallClock: Seconds) {
+        (self.observed, self.patience, self.now, self.wallClock) = (observed, patience, now, wallClock)
+        self.open = Dictionary(open.map { ($0.key, $0) }) { $1 }
+    }
+
+    /// How far apart in time the figures of one answer may be. RabbitMQ's are 3 to 10 s old.
+    var lag: Seconds { max(1, 2 * (observed.broker?.statisticsInterval ?? 0)) }
+
+    /// Whether the broker counts publishes and deliveries at all.
+    var hasCounters: Bool { observed.overview?.statisticsDisabled != true && observed.overview?.ratesMode != "none" }
+
+    /// The lengths of time over which a rule looks for a trend, the shortest first.
+    var windows: [Seconds] { [0.5, 1, 2, 4, 9].map { $0 * patience } }
+
+    /// The problem that a rule has found before. A rule may demand less to keep it open, so that it does not flap.
+    func problem(_ kind: Problem.Kind, of subject: BrokerObject) -> Problem? {
+        open[Problem.Key(kind: kind, subject: subject)]
+    }
+
+    func isOpen(_ kind: Problem.Kind, _ subject: BrokerObject) -> Bool { problem(kind, of: subject) != nil }
+
+    func isOpen(_ kind: Problem.Kind) -> Bool { open.keys.contains { $0.kind == kind } }
+
+    /// For how long the broker has been read.
+    var watched: Seconds { now - (observed.startedAt ?? now) }
+
+    lazy var troubled = Set(open.values.filter { $0.severity > .info }.flatMap(\.objects))
+
+    /// The queues of a leak, which is one problem that none of them can tell more about.
+    lazy var leaked = Set(open.values.filter { $0.kind == .queueLeak }.flatMap(\.objects))
+
+    /// Whether a list was read, and its last reading did not fail.
+    func has(_ source: Source) -> Bool { observed.readAt[source] != nil && observed.failures[source] == nil }
+
+    // MARK: Queues
+
+    func queue(_ id: QueueID) -> QueueFacts? {
+        if let queue = known[id] { return queue }
+        known[id] = observed.queues[id].map { QueueFacts(id, $0, self) }
+        return known[id]
+    }
+
+    /// The queues that hold messages or have had traffic, by name. Streams and the queues of Warren's tails are left out.
+    lazy var queues: [QueueFacts] = observed.queues.filter { id, record in
+        record.type != "stream" && !id.name.hasPrefix("warren.") && record.rules != nil
+            && (record.history.rows.count > 1 || record.history.last?.total ?? 0 > 0)
+    }.keys.sorted().compactMap(queue)
+
+    /// Nil unless exchanges and bindings are known.
+    lazy var routing: RoutingTable? =
+        has(.exchanges) && has(.bindings)
+        ? RoutingTable(
+            queues: Array(observed.queues.keys), exchanges: observed.exchanges.values.map(\.info),
+            bindings: observed.bindings,
+            policies: PolicyIndex(observed.policies, on: observed.capabilities)) : nil
+
+    /// The queues that dead-letter to each queue.
+    lazy var deadLetterSources: [QueueID: [QueueFacts]] = {
+        let sources = observed.queues.filter { $0.value.rules?.deadLetterExchange != nil }.keys.sorted().compactMap(
+            queue)
+        return sources.reduce(into: [:]) { found, source in
+            for target in source.deadLetterTargets { found[target.id, default: []].append(source) }
+        }
+    }()
+
+    lazy var deadLetterPolicies = PolicyIndex(
+        observed.policies.filter { $0.definition["dead-letter-exchange"] != nil }, on: observed.capabilities)
+
+    lazy var suspects = Request.suspects(self)
+
+    // MARK: Clients
+
+    /// The channels of each virtual host, by name.
+    lazy var channelsByVhost = Dictionary(
+        grouping: observed.channels.values.sorted { $0.info.name < $1.info.name }, by: \.info.vhost?.exact)
+
+    /// The virtual hosts whose unroutable messages may be direct replies. Before 4.2, RabbitMQ counts every reply to
+    /// `amq.rabbitmq.reply-to` as dropped (findings/direct-replies-count-as-dropped.sh). A client that replies also consumes.
+    lazy var vhostsWithReplies: Set<ExactName> = {
+        guard observed.broker?.isRabbitMQ == true, !observed.capabilities.isAtLeast(4, 2) else { return [] }
+        let channels = observed.channels.values
+        let consuming = Set(channels.filter { $0.info.consumerCount ?? 0 > 0 }.map(\.info.connectionName))
+        let replying = channels.filter {
+            consuming.contains($0.info.connectionName) && $0.history.map(\.dropped).change(over: windows[4]) > 0
+        }
+        return Set(replying.compactMap(\.info.vhost?.exact)).filter { vhost in
+            let counts = observed.exchanges[ObjectID(vhost: vhost.wrappedValue, name: "")]?.history.last
+            return counts?.published ?? 0 > counts?.accepted ?? 0
+        }
+    }()
+
+    /// The AMQP 1.0 links that consume each queue.
+    lazy var consumingLinks: [QueueID: [(client: Client, history: Timeline<Link>)]] = observed.connections.values
+        .filter { !$0.links.isEmpty }.sorted { $0.info.name < $1.info.name }.reduce(into: [:]) { found, connection in
+            for history in connection.links.values {
+                guard let name = history.last?.queue, let vhost = connection.info.vhost else { continue }
+                found[QueueID(vhost: vhost, name: name), default: []].append((Client(connection.info), history))
+            }
+        }
+
+    /// Nil for a consumer inside the broker.
+    func client(of details: ChannelDetails?, in vhost: String?) -> Client? {
+        guard let details, let name = details.connectionName ?? details.name else { return nil }
+        var client =
+            observed.connections[name].map { Client($0.info) }
+            ?? Client(connection: name, name: details.clientTitle ?? name, vhost: vhost ?? "", user: details.user)
+        client.channel = details.number == nil ? nil : details.name
+        return client
+    }
+
+    func client(of channel: ChannelInfo) -> Client? {
+        var client = client(of: channel.connectionDetails, in: channel.vhost)
+        client?.channel = channel.name
+        return client
+    }
+
+    /// The rate at which a counter has been rising, if it still does and has risen by more than `slack` of that time.
+    func steadyRate(of counter: Timeline<Int>, slack: (Seconds) -> Int = { _ in 0 }) -> (rate: Double, window: Seconds)?
+    {
+        // A diagnosis that has just begun has less than the shortest window.
+        let short = counter.span >= lag && counter.span < windows[0] ? [counter.span] : []
+        for window in short + windows where counter.rises(over: window) && counter.change(over: window) > slack(window)
+        {
+            // A loss that has ended is still in the long windows, where the jitter of the figures may pass for a rise.
+            guard window < windows[2] || counter.change(over: window / 2) > slack(window / 2) / 2 else { continue }
+            let recent = max(windows[0], 3 / counter.rate(over: window))
+            return counter.change(over: recent) > 0 ? (counter.rate(over: window), window) : nil
+        }
+        return nil
+    }
+}

@@ -1,0 +1,272 @@
+import WarrenManagementModel
+import WarrenTopology
+
+/// What a queue is for.
+package enum QueueRole: String, Sendable, Codable {
+    /// Consumers are meant to take its messages.
+    case work
+    /// Messages wait until they expire, and are then dead-lettered to where they are needed.
+    case delay
+    /// Failed messages wait for a person.
+    case deadLetters
+    /// It keeps the latest of the messages that a queue with consumers gets too, or of events for a monitor.
+    case buffer
+    /// It keeps the messages of an MQTT client that is not connected.
+    case session
+}
+
+/// One queue as the rules see it.
+final class QueueFacts {
+    /// A consumer with what is known of its channel.
+    struct Consumer {
+        let info: ConsumerInfo
+        let client: Client?
+        let channel: Timeline<Sample>?
+
+        /// Nil if it has no limit.
+        var prefetch: Int? { info.prefetchCount.flatMap { $0 > 0 ? $0 : nil } }
+    }
+
+    /// Dead letters are followed to at most this many queues.
+    private static let maxTargets = 16
+
+    let id: QueueID
+    let record: QueueRecord
+    let rules: QueueRules
+    let latest: Sample
+    unowned let facts: Facts
+
+    init(_ id: QueueID, _ record: QueueRecord, _ facts: Facts) {
+        (self.id, self.record, self.facts, latest) = (id, record, facts, record.latest ?? Sample(nil))
+        rules = record.rules ?? QueueRules(type: nil, arguments: [:], policy: [:])
+    }
+
+    var object: BrokerObject { .queue(id) }
+    var history: Timeline<Sample> { record.history }
+
+    lazy var ready = history.map(\.ready)
+    lazy var total = history.map(\.total)
+    lazy var published = history.map(\.published)
+    lazy var delivered = history.map(\.delivered)
+    lazy var settled = history.map(\.settled)
+
+    var isServing: Bool { record.info?.isServing != false }
+
+    // MARK: Consumers
+
+    var hasConsumers: Bool { record.consumerCount ?? 0 > 0 }
+
+    /// Whether it ever had a consumer, as far as the broker remembers.
+    var wasConsumed: Bool { record.consumedAt != nil || latest.settled > 0 }
+
+    /// The consumers that get messages and must acknowledge them, without Warren's own.
+    lazy var consumers: [Consumer] = (record.consumers ?? []).filter {
+        $0.active != false && $0.ackRequired != false && !$0.consumerTag.hasPrefix("warren.")
+    }.map {
+        Consumer(
+            info: $0, client: facts.client(of: $0.channelDetails, in: id.vhost),
+            channel: $0.channelDetails?.name.flatMap { facts.observed.channels[$0]?.history })
+    }
+
+    /// For how long the oldest of its consumers has been connected; infinite if that is not known.
+    var consumedFor: Seconds {
+        guard let listed = record.consumers, hasConsumers, facts.has(.connections) else { return .infinity }
+        return listed.map { consumer in
+            // A local shovel has no connection. Nor has a client that has just left.
+            guard let client = facts.client(of: consumer.channelDetails, in: id.vhost) else {
+                return facts.observed.shovels.values.contains { $0.info.source.queue == id.name } ? .infinity : 0
+            }
+            guard let connection = facts.observed.connections[client.connection] else { return 0 }
+            return connection.info.connectedAt.map { facts.wallClock + facts.now - Seconds($0) / 1_000 } ?? .infinity
+        }.max() ?? 0
+    }
+
+    /// For how long all of its deliveries have been counted; 0 if some are not, or if that is not known.
+    var countedFor: Seconds {
+        guard facts.hasCounters, !hasConsumers || record.consumers?.isEmpty == false else { return 0 }
+        guard record.consumers?.allSatisfy(\.isCounted) != false else { return 0 }
+        return record.uncountedAt.map { max(0, history.end - $0 - facts.lag) } ?? .infinity
+    }
+
+    var isCounted: Bool { countedFor > 0 }
+
+    /// Whether its consumers hold messages for long on purpose.
+    lazy var holdsByDesign =
+        Convention.taskWorker.matches(id.name)
+        || consumers.contains { consumer in
+            let connection = consumer.client.flatMap { facts.observed.connections[$0.connection] }
+            return connection?.info.client.product.map(Convention.taskWorker.matches) == true
+        }
+
+    // MARK: Role
+
+    lazy var role: QueueRole = {
+        if hasConsumers { return .work }
+        if QueueInfo(vhost: id.vhost, name: id.name).mqttClient != nil { return .session }
+        if isDelay { return .delay }
+        if Convention.errorQueue.matches(id.name) && !isReadByApplication
+            || !failingSources.isEmpty && !isFedByPublishers
+        {
+            return .deadLetters
+        }
+        // One that refuses messages when it is full hurts its publishers.
+        guard rules.limitsLength ? !rules.refusesWhenFull : rules.messageTTL != nil else { return .work }
+        let isForMonitor =
+            facts.routing?.bindingsToQueue[id]?.allSatisfy { Convention.optionalEvents.matches($0.source) } == true
+        return isForMonitor || !wasConsumed && hasConsumedSibling ? .buffer : .work
+    }()
+
+    /// The queues that send their failed messages here.
+    var failingSources: [QueueFacts] { (facts.deadLetterSources[id] ?? []).filter { !$0.isDelay && $0.id != id } }
+
+    /// A queue that clients publish to and that had consumers is a work queue, even if it gets dead letters too.
+    private var isFedByPublishers: Bool { wasConsumed && latest.published > 0 }
+
+    /// Whether more than a person takes its messages, so that a word in its name is only a word.
+    private var isReadByApplication: Bool {
+        failingSources.isEmpty && (record.hadApplication || history.map(\.emptyPolls).rows.count > 2)
+    }
+
+    private lazy var isDelay: Bool = {
+        guard rules.deadLetterExchange != nil, !hasConsumers else { return false }
+        // Its messages may have been moved away once, which the broker counts as consuming.
+        if Convention.delayQueue.matches(id.name) && !Convention.errorQueue.matches(id.name) {
+            return record.consumedAt == nil
+        }
+        if wasConsumed
+            || deadLetterTargets.contains(where: { !$0.hasConsumers && Convention.errorQueue.matches($0.id.name) })
+        {
+            return false
+        }
+        // Without a TTL of its own, only messages with an expiration leave it.
+        return rules.messageTTL != nil || latest.unread > 0 && !rules.limitsLength
+            || deadLetterTargets.contains(where: \.hasConsumers)
+    }()
+
+    /// Whether queues with consumers get the same messages: one that has a binding in common, and as many as this one.
+    private var hasConsumedSibling: Bool {
+        guard let routing = facts.routing, let own = routing.bindingsToQueue[id] else { return false }
+        let candidates = Set(own.map(\.sourceID)).flatMap { routing.exchanges[$0]?.bindings ?? [] }
+        let siblings = Set(
+            candidates.filter { binding in
+                binding.destinationType == .queue && facts.queue(binding.destinationID)?.hasConsumers == true
+                    && (own.contains { $0.sourceID == binding.sourceID && $0.routingKey === binding.routingKey }
+                        || routing.route(from: binding.sourceID, keys: [Array(binding.routingKey.utf8)]).queues
+                            .contains(id.name.exact))
+            }.map(\.destinationID)
+        ).compactMap(facts.queue)
+        guard !siblings.isEmpty else { return false }
+        // A sibling without a history has not been read, and may get them all.
+        let span = min(history.span, siblings.map(\.history.span).min() ?? 0, 2 * facts.patience)
+        // An import into this queue alone spoils the longer windows, and a pause the shorter ones.
+        return span < 3 * facts.lag
+            || [span, span / 2, span / 8].contains { window in
+                let shared = siblings.reduce(0) { $0 + $1.published.rate(over: window) }
+                return (shared > 0 || window == span) && shared >= 0.6 * published.rate(over: window)
+            }
+    }
+
+    // MARK: Dead letters
+
+    /// Nil if they are not known, as for a queue that is newer than the list of bindings.
+    private lazy var deadLetterRoutes: [DeadLetterRoute]? = rules.deadLetterExchange.flatMap { exchange in
+        facts.routing?.deadLetterRoutes(of: id, exchange: exchange, key: rules.deadLetterKey, limit: Self.maxTargets)
+    }
+
+    /// The queues that get its dead letters.
+    var deadLetterTargets: [QueueFacts] { targetIDs.compactMap(facts.queue) }
+
+    /// Where the keys are not known, an exchange that also feeds this queue may lead
+    /// anywhere, so only its certain routes count.
+    private lazy var targetIDs: [QueueID] = {
+        let names = (deadLetterRoutes ?? []).flatMap { each in
+            each.route.queues.contains(id.name.exact)
+                ? each.route.queues.filter(each.route.certainQueues.contains) : each.route.queues
+        }
+        return Set(names).sorted().map { QueueID(vhost: id.vhost, name: $0.wrappedValue) }
+    }()
+
+    /// A policy that would give it a dead-letter exchange, if another policy did not outrank it. Only one policy applies to a
+    /// queue (RabbitMQ, "Policies").
+    private var displacedPolicy: String? {
+        guard let applied = record.info?.policy else { return nil }
+        let policy = facts.deadLetterPolicies.matching(id, PolicySubject(queueType: record.type))
+        return policy?.name == applied ? nil : policy?.name
+    }
+
+    /// What becomes of a message that the queue dead-letters.
+    lazy var deadLetterFate: DeadLetterFate = {
+        guard let exchange = rules.deadLetterExchange else {
+            return displacedPolicy.map(DeadLetterFate.displaced) ?? .noExchange
+        }
+        // Such a queue keeps its dead letters until they can be routed.
+        guard !(rules.wantsAtLeastOnce && rules.refusesWhenFull), let routing = facts.routing,
+            let routes = deadLetterRoutes,
+            min(facts.observed.readAt[.bindings] ?? 0, facts.observed.readAt[.exchanges] ?? 0) >= record.firstSeen - 1
+        else { return .kept(in: deadLetterTargets.map(\.id.name)) }
+        guard routing.hasExchange(ObjectID(vhost: id.vhost, name: exchange)) else { return .missingExchange(exchange) }
+        let unrouted = routes.filter { $0.queues == [] && !$0.route.passesPlugin }
+        // Messages that were sent to the queue by its name have that name as their key, regardless of its bindings.
+        let mayComeByName =
+            rules.deadLetterKey == nil
+            && !routing.route(from: ObjectID(vhost: id.vhost, name: exchange), keys: [Array(id.name.utf8)]).queues
+                .isEmpty
+        guard unrouted.count == routes.count, !mayComeByName else { return .kept(in: deadLetterTargets.map(\.id.name)) }
+        return .noRoute(exchange: exchange, key: unrouted.first?.key)
+    }()
+
+    // MARK: Losses
+
+    /// How far ``Sample/unread`` can be off over a window, because its figures are of different moments.
+    func unreadSlack(over window: Seconds) -> Int {
+        let traffic = history.map { $0.published + $0.delivered }
+        return traffic.change(over: facts.lag) + (traffic.value(ago: window - facts.lag) ?? 0)
+            - (traffic.value(ago: window) ?? 0) + 2
+    }
+
+    /// The messages per second that are proven to leave the queue without being delivered; nil if none are.
+    lazy var unreadRate: Double? = {
+        let found = facts.steadyRate(of: history.map(\.unread), slack: unreadSlack)
+        return found.flatMap { $0.window <= countedFor ? $0.rate : nil }
+    }()
+
+    /// The delivered messages per second that are proven to be rejected for good; nil if none are.
+    lazy var discardRate: Double? = {
+        // Deliveries and acks are counted together. Only the unacknowledged messages are of another moment.
+        let found = facts.steadyRate(of: history.map(\.discarded)) { window in
+            2 * (history.values(from: window).map { $0.unacked + $0.keptBack }.max() ?? 0) + delivered.change(
+                over: window) / 200 + 3
+        }
+        guard let found, found.window <= countedFor else { return nil }
+        // A quorum queue may put returned messages at its end. Then they are still there.
+        let gone = history.map { $0.published - $0.settled - $0.total }
+        let mayRequeue = record.type == "quorum" && ready.duration { $0 > 0 } >= found.window
+        return mayRequeue && gone.rate(over: found.window) < found.rate / 2 ? nil : found.rate
+    }()
+
+    /// The limit that it has reached, or nearly: a consumer may just have taken some messages.
+    lazy var reachedLimit: QueueLimit? = {
+        if let most = rules.maxLength, Double(latest.ready + latest.keptBack) >= (0.95 * Double(most)).rounded(.down) {
+            return .messages(most)
+        }
+        guard let most = rules.maxBytes, let bytes = record.info?.messageBytesReady, latest.ready > 0 else {
+            return nil
+        }
+        return Double(bytes) * (1 + 1 / Double(latest.ready)) >= 0.9 * Double(most) ? .bytes(most) : nil
+    }()
+
+    /// When it will reach its limit if it goes on growing as it has; nil if it will not.
+    var forecast: Forecast? {
+        let growth = ready.rate(over: facts.patience)
+        guard growth > 0, reachedLimit == nil else { return nil }
+        var limits =
+            rules.maxLength.map { [(QueueLimit.messages($0), Double($0 - latest.ready - latest.keptBack))] } ?? []
+        if let most = rules.maxBytes, let bytes = record.info?.messageBytesReady, bytes > 0 {
+            limits.append((.bytes(most), Double(latest.ready) * (Double(most) / Double(bytes) - 1)))
+        }
+        // No rate lasts for days.
+        guard let (limit, room) = limits.min(by: { $0.1 < $1.1 }), room / growth < 86_400 else { return nil }
+        return Forecast(
+            limit: limit, seconds: max(0, room / growth), refuses: rules.refusesWhenFull, fate: deadLetterFate)
+    }
+}

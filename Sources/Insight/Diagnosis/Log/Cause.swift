@@ -1,0 +1,171 @@
+/// The evidence for a problem, as figures. Its words are made only when something shows them.
+package protocol Cause: Sendable {
+    /// What is wrong, to follow the subject's name: "3 of 4 consumers have not acked for 4m".
+    var summary: String { get }
+    /// Why the diagnosis says so, in whole sentences.
+    var evidence: [String] { get }
+    /// What will happen if nothing is done; nil if nothing more will.
+    var outlook: String? { get }
+    /// What a person can do, the best first.
+    var remedies: [Remedy] { get }
+    /// A figure that rises when the problem gets worse, such as the messages that are lost per second.
+    var size: Double { get }
+    /// The clients that are at fault.
+    var clients: [Client] { get }
+}
+
+extension Cause {
+    /// By default, nothing more will happen.
+    package var outlook: String? { nil }
+    /// By default, a problem gets worse only by its severity.
+    package var size: Double { 0 }
+    /// By default, no client is at fault.
+    package var clients: [Client] { [] }
+}
+
+/// Something that a person can do about a problem.
+package struct Remedy: Sendable, Codable {
+    /// A change that Warren can make to the problem's subject.
+    package enum Action: String, Sendable, Codable {
+        /// Closes the connections of the problem's ``Cause/clients``.
+        case closeConnection
+        case browse, move, sendBack, purge, deleteQueue, bind, restartNode
+    }
+
+    /// Nil for something that must be done elsewhere, as in the application.
+    package let action: Action?
+    /// One or two sentences in the imperative.
+    package let text: String
+
+    init(_ action: Action? = nil, _ text: String) { (self.action, self.text) = (action, text) }
+    init(_ text: String) { self.init(nil, text) }
+}
+
+/// A kind of problem: how it is found, and as a value its evidence. Each has a file in `Rules`, and a case of ``Problem/Kind``.
+protocol Rule: Cause {
+    static var kind: Problem.Kind { get }
+    /// The lists without which it can neither find a problem nor know that one has ended.
+    static var needs: [Source] { get }
+    /// The kinds of problems that it explains, where both have an object in common. A problem of a node explains them
+    /// anywhere, unless they are older.
+    static var explains: Set<Problem.Kind> { get }
+
+    static func find(in facts: Facts) -> [Finding]
+}
+
+extension Rule {
+    static var needs: [Source] { [.queues] }
+    static var explains: Set<Problem.Kind> { [] }
+
+    /// - Parameters:
+    ///   - lasted: For how long the evidence shows it.
+    ///   - timeline: The figure that shows it, as far back as it is known.
+    func finding(
+        _ severity: Problem.Severity, _ subject: BrokerObject, with others: [BrokerObject] = [], lasted: Seconds,
+        chart: (figure: Chart.Figure, timeline: Timeline<Int>)? = nil
+    ) -> Finding {
+        var objects = [subject]
+        for object in others + clients.map(\.object) where !objects.contains(object) { objects.append(object) }
+        return Finding(
+            key: Problem.Key(kind: Self.kind, subject: subject), severity: severity, objects: objects, cause: self,
+            lasted: lasted,
+            chart: chart)
+    }
+}
+
+/// What a rule sees at one moment.
+struct Finding {
+    let key: Problem.Key
+    let severity: Problem.Severity
+    let objects: [BrokerObject]
+    let cause: any Cause
+    let lasted: Seconds
+    let chart: (figure: Chart.Figure, timeline: Timeline<Int>)?
+    /// Nil if the times of the evidence tell.
+    var isBeginKnown: Bool?
+}
+
+extension Problem {
+    /// Every kind of problem. A cause comes before the problems that it can explain. The raw values are in `warren check`'s
+    /// JSON and in the file of muted problems.
+    package enum Kind: String, Sendable, Codable, CaseIterable {
+        case brokerUnreachable = "broker-unreachable"
+        case nodeDown = "node-down"
+        case partition
+        case alarm
+        case queueDown = "queue-down"
+        case shovelStopped = "shovel-stopped"
+        case federationDown = "federation-down"
+        case connectionLeak = "connection-leak"
+        case queueLeak = "queue-leak"
+        case channelLeak = "channel-leak"
+        case limitReached = "limit-reached"
+        case openTransaction = "open-transaction"
+        case consumerTimeout = "consumer-timeout"
+        case redeliveryLoop = "redelivery-loop"
+        case stuckConsumer = "stuck-consumer"
+        case noCredit = "no-credit"
+        case hoardingConsumer = "hoarding-consumer"
+        case unackedGrowth = "unacked-growth"
+        case noConsumer = "no-consumer"
+        case endlessRetries = "endless-retries"
+        case slowConsumers = "slow-consumers"
+        case blockedDelay = "blocked-delay"
+        case deadLettersKeptBack = "dead-letters-kept-back"
+        case queueFull = "queue-full"
+        case messagesExpire = "messages-expire"
+        case deadLettersLost = "dead-letters-lost"
+        case deadLettersArriving = "dead-letters-arriving"
+        case oldDeadLetters = "old-dead-letters"
+        case unroutable
+        case unconfirmed
+        case clientIDClash = "client-id-clash"
+        case connectionChurn = "connection-churn"
+        case silentPublisher = "silent-publisher"
+        case streamLag = "stream-lag"
+        case streamDuplicates = "stream-duplicates"
+
+        var rule: any Rule.Type {
+            switch self {
+            case .brokerUnreachable: BrokerUnreachable.self
+            case .nodeDown: NodeDown.self
+            case .partition: Partition.self
+            case .alarm: ResourceAlarm.self
+            case .queueDown: QueueDown.self
+            case .shovelStopped: ShovelStopped.self
+            case .federationDown: FederationDown.self
+            case .connectionLeak: ConnectionLeak.self
+            case .queueLeak: QueueLeak.self
+            case .channelLeak: ChannelLeak.self
+            case .limitReached: LimitReached.self
+            case .openTransaction: OpenTransaction.self
+            case .consumerTimeout: ConsumerTimeout.self
+            case .redeliveryLoop: RedeliveryLoop.self
+            case .stuckConsumer: StuckConsumer.self
+            case .noCredit: NoCredit.self
+            case .hoardingConsumer: HoardingConsumer.self
+            case .unackedGrowth: UnackedGrowth.self
+            case .noConsumer: NoConsumer.self
+            case .endlessRetries: EndlessRetries.self
+            case .slowConsumers: SlowConsumers.self
+            case .blockedDelay: BlockedDelay.self
+            case .deadLettersKeptBack: DeadLettersKeptBack.self
+            case .queueFull: QueueFull.self
+            case .messagesExpire: MessagesExpire.self
+            case .deadLettersLost: DeadLettersLost.self
+            case .deadLettersArriving: DeadLettersArriving.self
+            case .oldDeadLetters: OldDeadLetters.self
+            case .unroutable: Unroutable.self
+            case .unconfirmed: Unconfirmed.self
+            case .clientIDClash: ClientIDClash.self
+            case .connectionChurn: ConnectionChurn.self
+            case .silentPublisher: SilentPublisher.self
+            case .streamLag: StreamLag.self
+            case .streamDuplicates: StreamDuplicates.self
+            }
+        }
+
+        /// Whether it is about the broker or a node. Such a problem is a state that the broker reports, so it ends at once.
+        package var isOfCluster: Bool { [.brokerUnreachable, .nodeDown, .partition, .alarm].contains(self) }
+    }
+}

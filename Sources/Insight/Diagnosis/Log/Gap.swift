@@ -1,0 +1,143 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// Something that was not checked, so that a problem there would not show.
+package enum Gap: Hashable, Sendable, Codable {
+    /// Numbers of queues by the name of their virtual host.
+    package typealias Queues = [String: Int]
+
+    /// The first answers have not all arrived.
+    case notRead
+    case failed(Source, reason: String)
+    /// The nodes are listed without their alarms.
+    case alarmsUnknown
+    /// No recent answer tells the state of these nodes.
+    case nodesUnknown([String])
+    /// The broker waits for a node, and does not say for which.
+    case linksUnknown
+    case statisticsOff
+    /// The user has no permission in these virtual hosts.
+    case closedVhosts([String])
+    /// The user sees only its own connections and channels.
+    case otherUsersClients
+    /// So many queues look suspicious and are still to be read one by one.
+    case suspectsUnread(Queues)
+    /// So many queues have had messages for as long as they were observed, which is too short to judge their consumers.
+    case observedBriefly(Queues, seconds: Int)
+    /// So many queues have consumers whose deliveries the broker does not count.
+    case deliveriesNotCounted(Queues)
+    /// The default exchange counts messages as dropped that may be direct replies.
+    case directReplies(vhosts: [String])
+
+    /// Whether it closes by itself within seconds.
+    package var isInProgress: Bool {
+        switch self {
+        case .notRead, .suspectsUnread: true
+        default: false
+        }
+    }
+
+    /// Whether the queues, the nodes or their alarms could not be read, without which there is no verdict.
+    package var isEssential: Bool {
+        switch self {
+        case .notRead, .failed(.queues, _), .failed(.nodes, _), .alarmsUnknown, .nodesUnknown, .linksUnknown: true
+        default: false
+        }
+    }
+
+    /// What was not checked.
+    package var subject: String {
+        switch self {
+        case .notRead: "queues and clients"
+        case .failed(let source, _): source.rawValue
+        case .alarmsUnknown: "alarms"
+        case .nodesUnknown(let names): names.listed
+        case .linksUnknown: "the links between the nodes"
+        case .statisticsOff: "consumers and losses"
+        case .closedVhosts(let names): names.count == 1 ? "vhost \(names[0])" : names.count.counting("vhost")
+        case .otherUsersClients: "clients of other users"
+        case .suspectsUnread(let queues), .observedBriefly(let queues, _): queues.words
+        case .deliveriesNotCounted(let queues): "losses in \(queues.words)"
+        case .directReplies: "unroutable messages of the default exchange"
+        }
+    }
+
+    /// Why not, as a clause without a capital letter or a full stop.
+    package var reason: String {
+        switch self {
+        case .notRead: "they have not been read yet"
+        case .failed(_, let reason): reason
+        case .alarmsUnknown: "the broker does not report them"
+        case .nodesUnknown: "no recent answer shows whether they run"
+        case .linksUnknown: "the broker waits for a node, and does not say for which"
+        case .statisticsOff: "the broker's message statistics are switched off"
+        case .closedVhosts: "the user has no permission there"
+        case .directReplies: "before 4.2, RabbitMQ counts direct replies as unroutable too"
+        case .otherUsersClients: "the user lacks the tag monitoring"
+        case .suspectsUnread: "the history is still being read"
+        case .observedBriefly(_, let seconds):
+            "observed for only \(Seconds(seconds).asAge), and the broker keeps no history"
+        case .deliveriesNotCounted: "the broker does not count deliveries over AMQP 1.0 and MQTT, or to a local shovel"
+        }
+    }
+
+    /// Its part in one virtual host; nil if it has none there.
+    func narrowed(to vhost: String) -> Gap? {
+        switch self {
+        case .closedVhosts(let names): names.contains { $0 === vhost } ? .closedVhosts([vhost]) : nil
+        case .directReplies(let names): names.contains { $0 === vhost } ? self : nil
+        case .suspectsUnread(let queues): queues[vhost].map { .suspectsUnread([vhost: $0]) }
+        case .observedBriefly(let queues, let seconds):
+            queues[vhost].map { .observedBriefly([vhost: $0], seconds: seconds) }
+        case .deliveriesNotCounted(let queues): queues[vhost].map { .deliveriesNotCounted([vhost: $0]) }
+        case .notRead, .failed, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .otherUsersClients: self
+        }
+    }
+
+    static func all(_ facts: Facts) -> [Gap] {
+        let observed = facts.observed
+        var gaps = Source.allCases.compactMap { source in
+            observed.failures[source].map { Gap.failed(source, reason: $0) }
+        }
+        let unknown = observed.nodes.filter { $0.state == .unknown }.map(\.name)
+        if !unknown.isEmpty { gaps.append(.nodesUnknown(unknown)) }
+        if observed.nodes.contains(where: { $0.isWaiting == true }) { gaps.append(.linksUnknown) }
+        let needed = Source.allCases.filter { observed.isScreened || $0 != .settings }
+        if needed.contains(where: { observed.readAt[$0] == nil && observed.failures[$0] == nil }) {
+            return [.notRead] + gaps
+        }
+        if observed.failures[.nodes] == nil, observed.nodes.contains(where: { $0.state.isServing && $0.alarms == nil })
+        {
+            gaps.append(.alarmsUnknown)
+        }
+        if !facts.hasCounters { gaps.append(.statisticsOff) }
+        let closed = observed.vhosts.values.filter(\.info.isClosed).map(\.info.name).sorted()
+        if !closed.isEmpty { gaps.append(.closedVhosts(closed)) }
+        if observed.broker?.seesAllClients == false { gaps.append(.otherUsersClients) }
+        let unread = facts.suspects.filter { $0.isFirst && $0.isUrgent }
+        if !unread.isEmpty { gaps.append(.suspectsUnread(Queues(unread.map(\.id)))) }
+        let young = facts.queues.filter { queue in
+            queue.role == .work && queue.history.span < 3 * facts.patience && !facts.troubled.contains(queue.object)
+                && (queue.record.hasPast || observed.broker?.isRabbitMQ != true)
+                && queue.history.rows.allSatisfy { $0.value.total > 0 }
+        }
+        if let span = young.map(\.history.span).min() {
+            gaps.append(.observedBriefly(Queues(young.map(\.id)), seconds: Int(span / 5) * 5))
+        }
+        let uncounted = facts.queues.filter {
+            $0.record.consumers?.allSatisfy(\.isCounted) == false
+                && ($0.rules.messageTTL != nil || $0.reachedLimit != nil)
+        }
+        if !uncounted.isEmpty { gaps.append(.deliveriesNotCounted(Queues(uncounted.map(\.id)))) }
+        if !facts.vhostsWithReplies.isEmpty {
+            gaps.append(.directReplies(vhosts: facts.vhostsWithReplies.map(\.wrappedValue).sorted()))
+        }
+        return gaps
+    }
+}
+
+extension Gap.Queues {
+    fileprivate init(_ ids: [QueueID]) { self.init(ids.map { ($0.vhost, 1) }, uniquingKeysWith: +) }
+
+    fileprivate var words: String { values.reduce(0, &+).counting("queue") }
+}

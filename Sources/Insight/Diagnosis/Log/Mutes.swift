@@ -1,0 +1,45 @@
+/// The problems that a user does not want to hear of. They stay in the log, and are counted.
+package struct Mutes: Hashable, Sendable, Codable {
+    /// One kind of problem on one object.
+    package struct Mute: Hashable, Sendable, Codable {
+        /// Outlasts the problem, so that it is still muted when it comes back.
+        package let key: Problem.Key
+        /// Seconds since 1970; nil for good.
+        package let until: Seconds?
+        /// How bad the problem was.
+        let severity: Problem.Severity
+        let size: Double
+    }
+
+    /// A problem has become worse if its size has grown by this factor.
+    private static let worsening = 3.0
+
+    /// At most one for each key. Some may have run out.
+    package private(set) var all: [Mute] = []
+
+    /// Mutes nothing.
+    package init() {}
+
+    /// Mutes a problem as bad as it is now. The times are seconds since 1970, and an `until` of nil is for good.
+    package mutating func mute(_ problem: Problem, until: Seconds?, now: Seconds) {
+        all.removeAll { $0.key == problem.key || $0.until ?? .infinity <= now }
+        all.append(Mute(key: problem.key, until: until, severity: problem.severity, size: problem.cause.size))
+    }
+
+    /// Does nothing if the problem is not muted.
+    package mutating func unmute(_ key: Problem.Key) { all.removeAll { $0.key == key } }
+
+    /// Takes over only what differs between two other values, so that two consoles keep each other's mutes.
+    package mutating func apply(changesFrom old: Mutes, to new: Mutes) {
+        let changed = Set(old.all).symmetricDifference(new.all).map(\.key)
+        all = all.filter { !changed.contains($0.key) } + new.all.filter { changed.contains($0.key) }
+    }
+
+    /// The mute that covers a problem at a time since 1970; nil if there is none, or if the problem has become worse.
+    package func mute(of problem: Problem, at now: Seconds) -> Mute? {
+        all.first {
+            $0.key == problem.key && $0.until ?? .infinity > now && problem.severity <= $0.severity
+                && problem.cause.size < max($0.size, 0.1) * Self.worsening
+        }
+    }
+}

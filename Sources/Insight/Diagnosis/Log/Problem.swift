@@ -1,0 +1,192 @@
+package import WarrenManagementModel
+
+/// Something that is wrong on a broker, from its beginning to its end.
+package struct Problem: Sendable {
+    /// Only warnings and critical problems are alarms.
+    package enum Severity: String, Sendable, Codable, CaseIterable, Comparable {
+        /// Worth knowing, and no alarm.
+        case info
+        case warning
+        /// Messages are being lost, or the service is down.
+        case critical
+
+        /// Information is the least, and critical the most.
+        package static func < (left: Severity, right: Severity) -> Bool {
+            left != right && (left == .info || right == .critical)
+        }
+    }
+
+    /// What makes two problems the same, while their figures change.
+    package struct Key: Hashable, Sendable, Codable {
+        /// The rule that has found it.
+        package let kind: Kind
+        package let subject: BrokerObject
+
+        /// Any pair is valid, also one that no rule finds.
+        package init(kind: Kind, subject: BrokerObject) { (self.kind, self.subject) = (kind, subject) }
+    }
+
+    /// Unique among the open problems of a log.
+    package let key: Key
+    /// May change while the problem lasts.
+    package internal(set) var severity: Severity
+    /// The subject, and the other objects that take part.
+    package internal(set) var objects: [BrokerObject]
+    /// The evidence, from which the words are made.
+    package internal(set) var cause: any Cause
+    /// The problem that explains this one; nil if this one is a cause itself.
+    package internal(set) var parent: Key?
+    /// When it began. Unless ``isBeginKnown``, it was there already at that time.
+    package internal(set) var begin: Seconds
+    /// Whether the evidence reaches back to before ``begin``.
+    package internal(set) var isBeginKnown: Bool
+    /// When the diagnosis found it.
+    package internal(set) var foundAt: Seconds
+    /// When its rule last found it.
+    package internal(set) var seenAt: Seconds
+    /// Nil while it lasts.
+    package internal(set) var end: Seconds?
+    /// Whether it has ended only because its subject now has another problem.
+    package internal(set) var isSuperseded = false
+    /// The figure that shows it best. A recording has none.
+    package internal(set) var chart: Chart?
+
+    /// Short for `key.kind`.
+    package var kind: Kind { key.kind }
+    /// Short for `key.subject`.
+    package var subject: BrokerObject { key.subject }
+}
+
+/// One figure over the last ten minutes.
+package struct Chart: Sendable {
+    /// The raw value is its title.
+    package enum Figure: String, Sendable {
+        case ready, unacked, uncommitted, channels, queues, lag
+        case acks = "acks per second"
+        case publishes = "publishes per second"
+        case redeliveries = "redeliveries per second"
+        case unroutable = "unroutable per second"
+        case losses = "lost per second"
+    }
+
+    /// What ``values`` are.
+    package let figure: Figure
+    /// At equal distances, the oldest first. A counter is given as its rate per second.
+    package let values: [Double]
+    /// The times of the first and the last value.
+    package let start, end: Seconds
+
+    init?(_ figure: Figure, _ timeline: Timeline<Int>) {
+        let span = min(timeline.span, Seconds(KeptCounters.span))
+        guard span > 0 else { return nil }
+        let step = max(span / 60, min(Seconds(KeptCounters.step), span / 3))
+        let levels = stride(from: 0, through: span, by: step).reversed().map { Double(timeline.value(ago: $0) ?? 0) }
+        let isCounter = [.acks, .publishes, .redeliveries, .unroutable, .losses].contains(figure)
+        values = isCounter ? zip(levels, levels.dropFirst()).map { max(0, $1 - $0) / step } : levels
+        (self.figure, start, end) = (figure, timeline.end - step * Seconds(values.count - 1), timeline.end)
+    }
+}
+
+/// An object of a broker, as a problem names it.
+package struct BrokerObject: Hashable, Sendable, Codable {
+    /// The raw values are the `type` of an object in `warren check`'s JSON. An upstream is that of a federation.
+    package enum Kind: String, Sendable, Codable {
+        case broker, node, vhost, user, queue, exchange, connection, shovel, upstream
+    }
+
+    /// Objects of different types may have the same name.
+    package let type: Kind
+    /// Empty for an object that belongs to no virtual host.
+    package let vhost: String
+    /// A connection has the name of its client, so that it is the same object after it has reconnected.
+    package let name: String
+
+    /// Leave out the virtual host for a node, a user or a virtual host itself.
+    package init(_ type: Kind, _ name: String, in vhost: String = "") {
+        (self.type, self.vhost, self.name) = (type, vhost, name)
+    }
+
+    /// The subject of a problem that no single object has.
+    package static let broker = BrokerObject(.broker, "broker")
+    /// A queue or a stream.
+    package static func queue(_ id: QueueID) -> BrokerObject { BrokerObject(.queue, id.name, in: id.vhost) }
+    /// The default exchange has an empty name.
+    package static func exchange(_ id: ObjectID) -> BrokerObject { BrokerObject(.exchange, id.name, in: id.vhost) }
+
+    /// Its virtual host and name, without its type.
+    package var id: ObjectID { ObjectID(vhost: vhost, name: name) }
+
+    /// Its name for a person. The default exchange has none of its own.
+    package var title: String { name.isEmpty && type == .exchange ? "(default exchange)" : name }
+
+    /// Compares names by their bytes, as a broker does.
+    package static func == (left: BrokerObject, right: BrokerObject) -> Bool {
+        left.type == right.type && left.id == right.id
+    }
+    /// By the bytes of the names, like `==`.
+    package func hash(into hasher: inout Hasher) { hasher.combine(id) }
+}
+
+/// The application at the other end of a connection.
+package struct Client: Hashable, Sendable, Codable {
+    /// The broker's name of the connection, by which it is closed.
+    package let connection: String
+    /// What the client calls itself, or else its product and address.
+    package let name: String
+    /// Empty if the broker does not say.
+    package let vhost: String
+    /// Nil if the broker does not say.
+    package let user: String?
+    /// The name of the channel that is at fault; nil if it is the whole connection.
+    package internal(set) var channel: String?
+
+    /// For a client that is known only from the details of a channel or a consumer.
+    package init(connection: String, name: String, vhost: String, user: String?) {
+        (self.connection, self.name, self.vhost, self.user) = (connection, name, vhost, user)
+    }
+
+    /// Its connection as an object of a problem, under the client's name.
+    package var object: BrokerObject { BrokerObject(.connection, name, in: vhost) }
+}
+
+extension Client {
+    /// For a client in the list of connections.
+    package init(_ info: ConnectionInfo) {
+        self.init(connection: info.name, name: info.title, vhost: info.vhost ?? "", user: info.user)
+    }
+}
+
+/// A file has the words of a problem and not its figures, so that it outlasts changes of the rules.
+extension Problem: Codable {
+    private struct Record: Cause, Codable {
+        let key: Key
+        let severity: Severity
+        let objects: [BrokerObject]
+        let parent: Key?
+        let begin, foundAt, seenAt: Seconds
+        let isBeginKnown: Bool
+        let summary: String
+        let evidence: [String]
+        let outlook: String?
+        let remedies: [Remedy]
+        let clients: [Client]
+    }
+
+    /// The result has no chart, and has not ended.
+    package init(from decoder: any Decoder) throws {
+        let record = try Record(from: decoder)
+        self.init(
+            key: record.key, severity: record.severity, objects: record.objects, cause: record, parent: record.parent,
+            begin: record.begin, isBeginKnown: record.isBeginKnown, foundAt: record.foundAt, seenAt: record.seenAt)
+    }
+
+    /// Writes the words of its cause, and no chart.
+    package func encode(to encoder: any Encoder) throws {
+        try Record(
+            key: key, severity: severity, objects: objects, parent: parent, begin: begin, foundAt: foundAt,
+            seenAt: seenAt,
+            isBeginKnown: isBeginKnown, summary: cause.summary, evidence: cause.evidence, outlook: cause.outlook,
+            remedies: cause.remedies, clients: cause.clients
+        ).encode(to: encoder)
+    }
+}

@@ -1,0 +1,127 @@
+package import WarrenManagementModel
+
+/// The problems of a broker, and what could not be checked. This is the only place where a problem begins and ends.
+package struct ProblemLog: Sendable, Codable {
+    private static let maxEnded = 200
+
+    /// The problems that last, in the order of their kinds.
+    package private(set) var open: [Problem] = []
+    /// The last problems that have ended, in the order of their ends. A recording has none.
+    package private(set) var ended: [Problem] = []
+    /// Empty only if everything was checked.
+    package private(set) var notChecked: [Gap] = [.notRead]
+    /// The queues that hold messages and are not meant to have consumers.
+    package private(set) var roles: [QueueID: QueueRole] = [:]
+    /// The queues whose figures leave some messages out.
+    package private(set) var uncounted: [QueueID: UncountedTraffic] = [:]
+    /// The protocols of connected clients whose messages are in no total of the broker.
+    package private(set) var uncountedProtocols: [String] = []
+    /// Whether all that the broker can tell at once has been read, or refused.
+    package private(set) var hasLooked = false
+    /// Differs whenever the rest may differ.
+    package private(set) var revision = 0
+
+    private enum CodingKeys: CodingKey {
+        case open, notChecked, roles, uncounted, uncountedProtocols, hasLooked, revision
+    }
+
+    /// A log before the first reading.
+    package init() {}
+
+    /// The problems of a broker of which only the nodes are known, or why it does not answer.
+    package init(nodes: [NodeInfo], contactFailure: String? = nil, at now: Seconds) {
+        var diagnosis = Diagnosis()
+        diagnosis.record(.nodes(nodes.map { NodeReport($0, state: $0.state) }), at: now)
+        diagnosis.record(.contact(failure: contactFailure), at: now)
+        diagnosis.evaluate(at: now)
+        self = diagnosis.log
+    }
+
+    mutating func update(with findings: [Finding], _ facts: Facts) {
+        let (now, wasQuiet) = (facts.now, open.isEmpty)
+        var before = Dictionary(open.map { ($0.key, $0) }) { $1 }
+        var seen: Set<Problem.Key> = []
+        open = findings.filter { seen.insert($0.key).inserted }.map { finding in
+            Problem(finding, continuing: before.removeValue(forKey: finding.key), facts)
+        }
+        let subjects = Set(open.filter { $0.foundAt == now && $0.severity > .info }.map(\.subject))
+        // A problem of the whole broker goes when its culprit is found.
+        let kinds = Set(open.filter { $0.foundAt == now }.map(\.kind))
+        for var problem in before.values.sorted(by: { ($0.foundAt, $0.subject.id) < ($1.foundAt, $1.subject.id) }) {
+            problem.isSuperseded =
+                problem.subject == .broker ? kinds.contains(problem.kind) : subjects.contains(problem.subject)
+            guard problem.isSuperseded || hasEnded(problem, facts) else {
+                open.append(problem)
+                continue
+            }
+            problem.end = problem.kind.isOfCluster ? now : problem.seenAt
+            ended = ended.suffix(Self.maxEnded - 1) + [problem]
+        }
+        let order = Dictionary(uniqueKeysWithValues: zip(Problem.Kind.allCases, 0...))
+        open.sort { (order[$0.kind] ?? 0, $0.subject.id) < (order[$1.kind] ?? 0, $1.subject.id) }
+        link(slack: facts.patience / 2)
+        let old = (notChecked, roles, uncounted, uncountedProtocols, hasLooked)
+        notChecked = Gap.all(facts)
+        roles = Dictionary(
+            uniqueKeysWithValues: facts.queues.filter { $0.latest.total > 0 && $0.role != .work }.map {
+                ($0.id, $0.role)
+            })
+        uncounted = UncountedTraffic.all(facts)
+        uncountedProtocols = UncountedTraffic.protocols(facts)
+        hasLooked = hasLooked || !notChecked.contains { $0.isInProgress }
+        if !wasQuiet || !open.isEmpty || old != (notChecked, roles, uncounted, uncountedProtocols, hasLooked) {
+            revision += 1
+        }
+    }
+
+    /// A problem that its rule no longer finds has ended if newer readings have not shown it for a while. Without such
+    /// readings nothing is known, so it lasts.
+    private func hasEnded(_ problem: Problem, _ facts: Facts) -> Bool {
+        let observed = facts.observed
+        if problem.subject.type == .node,
+            observed.nodes.contains(where: { $0.name == problem.subject.name && $0.state == .unknown })
+        {
+            return false
+        }
+        if problem.kind.isOfCluster { return problem.kind == .brokerUnreachable || observed.contactFailure == nil }
+        if problem.subject.type == .queue, observed.queues[problem.subject.id] == nil { return true }
+        if problem.severity == .info { return true }
+        // The state of a queue is reported, not inferred.
+        let quiet = problem.kind == .queueDown ? 0 : facts.patience / 4
+        return problem.kind.rule.needs.allSatisfy { observed.readAt[$0] ?? 0 > problem.seenAt }
+            && facts.now > problem.seenAt + quiet
+    }
+
+    /// Gives each problem the first cause that explains it, or that cause's own cause.
+    private mutating func link(slack: Seconds) {
+        var byObject: [BrokerObject: [Int]] = [:]
+        var ofCluster: [Int] = []
+        for (index, problem) in open.enumerated() {
+            let candidates =
+                problem.objects.flatMap { byObject[$0] ?? [] }
+                + ofCluster.filter { open[$0].begin - slack <= problem.begin }
+            let cause = candidates.filter { open[$0].kind.rule.explains.contains(problem.kind) }.min()
+            open[index].parent = cause.map { open[$0].parent ?? open[$0].key }
+            guard problem.severity > .info, !problem.kind.rule.explains.isEmpty else { continue }
+            if problem.kind.isOfCluster { ofCluster.append(index) }
+            for object in problem.objects { byObject[object, default: []].append(index) }
+        }
+    }
+}
+
+extension Problem {
+    fileprivate init(_ finding: Finding, continuing old: Problem?, _ facts: Facts) {
+        // Information that turns into an alarm is news.
+        let old = old?.severity == .info && finding.severity > .info ? nil : old
+        let begin = facts.now - finding.lasted
+        // The evidence must reach back beyond the beginning to show it.
+        let knownFrom = finding.chart.map { facts.now - $0.timeline.span } ?? facts.observed.startedAt ?? facts.now
+        self.init(
+            key: finding.key, severity: finding.severity, objects: finding.objects, cause: finding.cause,
+            begin: old?.begin ?? begin,
+            isBeginKnown: old?.isBeginKnown ?? finding.isBeginKnown
+                ?? (begin > min(knownFrom, facts.observed.startedAt ?? .infinity) + facts.lag),
+            foundAt: old?.foundAt ?? facts.now, seenAt: facts.now,
+            chart: finding.severity > .info ? finding.chart.flatMap(Chart.init) : nil)
+    }
+}

@@ -1,0 +1,67 @@
+import WarrenManagementModel
+
+/// The open problems of a log as one user sees them: in a virtual host, apart from the muted ones, and one line for each cause.
+package struct Verdict: Sendable {
+    /// A cause with the problems that it explains.
+    package struct Line: Sendable {
+        /// The cause, which may be milder than its effects.
+        package let problem: Problem
+        /// In the order of their kinds.
+        package let effects: [Problem]
+
+        /// Without effects, the line is the problem alone.
+        package init(problem: Problem, effects: [Problem] = []) { (self.problem, self.effects) = (problem, effects) }
+
+        /// The cause, and then its effects.
+        package var problems: [Problem] { [problem] + effects }
+        /// Those of the cause, and then those of its effects on the same object.
+        package var remedies: [Remedy] {
+            var seen: Set<String> = []
+            return problems.filter { $0.subject == problem.subject }.flatMap(\.cause.remedies).filter {
+                seen.insert($0.text).inserted
+            }
+        }
+        /// That of its worst part.
+        package var severity: Problem.Severity { effects.map(\.severity).reduce(problem.severity, max) }
+
+        /// A problem of the cluster comes before all others, because it may be their cause.
+        package func isWorse(than other: Line) -> Bool {
+            (problem.kind.isOfCluster ? 1 : 0, severity) > (other.problem.kind.isOfCluster ? 1 : 0, other.severity)
+        }
+    }
+
+    /// The warnings and critical problems: those of the cluster first, and then the worst.
+    package let alarms: [Line]
+    /// The problems that are only information.
+    package let notes: [Line]
+    /// The muted problems of every severity.
+    package let muted: [Line]
+    /// Empty only if everything was checked.
+    package let notChecked: [Gap]
+
+    /// - Parameter vhost: Nil for all. The problems of the broker and its nodes concern every virtual host.
+    package init(_ log: ProblemLog = ProblemLog(), vhost: String? = nil, isMuted: (Problem) -> Bool = { _ in false }) {
+        let problems = log.open.filter { problem in vhost.map(problem.concerns) ?? true }
+        let marked = problems.map { (problem: $0, isMuted: isMuted($0)) }
+        let lines = Self.lines(marked.filter { !$0.isMuted }.map(\.problem))
+        (alarms, notes) = (lines.filter { $0.severity > .info }, lines.filter { $0.severity == .info })
+        muted = Self.lines(marked.filter(\.isMuted).map(\.problem))
+        notChecked = vhost.map { name in log.notChecked.compactMap { $0.narrowed(to: name) } } ?? log.notChecked
+    }
+
+    /// A problem whose cause is not among them is a line of its own.
+    private static func lines(_ problems: [Problem]) -> [Line] {
+        let keys = Set(problems.map(\.key))
+        let effects = Dictionary(grouping: problems) { $0.parent.flatMap { keys.contains($0) ? $0 : nil } }
+        let lines = (effects[nil] ?? []).map { Line(problem: $0, effects: effects[$0.key] ?? []) }
+        return lines.sorted { $0.isWorse(than: $1) }
+    }
+}
+
+extension Problem {
+    /// Whether it has an object in a virtual host, or belongs to none.
+    package func concerns(vhost: String) -> Bool {
+        let vhosts = objects.map { $0.type == .vhost ? $0.name : $0.vhost }.filter { !$0.isEmpty }
+        return vhosts.isEmpty || vhosts.contains { $0 === vhost }
+    }
+}

@@ -1,0 +1,275 @@
+import WarrenManagementModel
+import WarrenTopology
+
+/// All that was read from a broker, with its history. It draws no conclusions.
+struct Observations: Sendable {
+    /// An object as it was last listed, with its figures over time.
+    struct Tracked<Info: Sendable>: Sendable {
+        var info: Info
+        var history = Timeline<Sample>()
+        /// Whether the broker was asked for its own samples.
+        var hasPast = false
+    }
+
+    struct Connection: Sendable {
+        var info: ConnectionInfo
+        var channels = Timeline<Int>()
+        /// The bytes that were sent to a client whose messages are not counted.
+        var sent = Timeline<Int>()
+        /// Its links by their ids, and when they were last asked for.
+        var links: [[Int]: Timeline<Link>] = [:]
+        var askedAt: Seconds?
+    }
+
+    private(set) var broker: BrokerTraits?
+    private(set) var contactFailure: String?
+    /// When each list was last read, and why the last attempt failed.
+    private(set) var readAt: [Source: Seconds] = [:]
+    private(set) var failures: [Source: String] = [:]
+    private(set) var startedAt: Seconds?
+
+    private(set) var nodes: [NodeReport] = []
+    private(set) var alarmed: [NodeReport] = []
+    private(set) var overview: Overview?
+    private(set) var connectionsCreated = Timeline<Int>()
+    private(set) var vhosts: [ExactName: Tracked<VhostInfo>] = [:]
+    private(set) var queues: [QueueID: QueueRecord] = [:]
+    /// Whether there are so many queues that only the suspects among them are read.
+    private(set) var isScreened = false
+    /// How many queues with generated names there are, by their vhost and the pattern of their names.
+    private(set) var families: [ObjectID: Timeline<Int>] = [:]
+    private(set) var exchanges: [ObjectID: Tracked<ExchangeInfo>] = [:]
+    private(set) var bindings: [BindingInfo] = []
+    private(set) var policies: [PolicyInfo] = []
+    private(set) var channels: [String: Tracked<ChannelInfo>] = [:]
+    /// For how long each channel has had publishes that wait for their confirms.
+    private(set) var unconfirmed: [String: Timeline<Bool>] = [:]
+    /// The publishes and acknowledgements in each open transaction.
+    private(set) var uncommitted: [String: Timeline<Int>] = [:]
+    private(set) var connections: [String: Connection] = [:]
+    /// The MQTT clients by their IDs, each with the times at which its connections were opened.
+    private(set) var devices: [ObjectID: (info: ConnectionInfo, connectedAt: Timeline<Int>)] = [:]
+    private(set) var turnover: [ExactName: Turnover] = [:]
+    private(set) var limits: (vhosts: [LimitInfo], users: [LimitInfo]) = ([], [])
+    /// Each with whether it ran.
+    private(set) var shovels: [ObjectID: (info: ShovelInfo, ran: Timeline<Bool>)] = [:]
+    private(set) var federationLinks: [[String]: (info: FederationLink, ran: Timeline<Bool>)] = [:]
+    private(set) var streamReaders: [[String]: (info: StreamReader, lag: Timeline<Int>)] = [:]
+    /// Only those with a name, whose messages the broker deduplicates.
+    private(set) var streamPublishers: [[String]: (info: StreamPublisher, confirmed: Timeline<Int>)] = [:]
+
+    mutating func record(_ reading: Reading, at now: Seconds) {
+        if let source = reading.source {
+            (readAt[source], failures[source], startedAt) = (now, nil, startedAt ?? now)
+        }
+        switch reading {
+        case .broker(let traits): broker = traits
+        case .contact(let failure): contactFailure = failure
+        case .failed(let source, let reason): failures[source] = reason
+        case .nodes(let list): (nodes, alarmed) = (list, list.contains { $0.alarms != nil } ? [] : alarmed)
+        case .alarms(let list): alarmed = list
+        case .overview(let overview):
+            self.overview = overview
+            if let created = overview.connectionsCreated {
+                connectionsCreated.append(Optional(created.value).asCount, at: now)
+            }
+        case .vhosts(let list): record(list, at: now)
+        case .queues(let list):
+            recordQueues(list, id: \.id, at: now) { $0.record($1, at: now) }
+            isScreened = false
+        case .counts(let entries):
+            recordQueues(entries, id: \.id, at: now) { $0.record($1, at: now) }
+            isScreened = true
+        case .settings(let list):
+            let index = PolicyIndex(policies, on: capabilities)
+            for queue in list { queues[queue.id]?.record(settings: index.applied(to: queue)) }
+        case .exchanges(let list): record(list, at: now)
+        case .bindings(let list): bindings = list.filter { !$0.source.isEmpty }
+        case .policies(let list): policies = list
+        case .consumers(let list):
+            let byQueue = Dictionary(grouping: list, by: \.queue)
+            for index in queues.values.indices {
+                let listed = byQueue[queues.keys[index]]
+                if listed != nil || queues.values[index].consumers != nil {
+                    queues.values[index].record(listed ?? [], at: now)
+                }
+            }
+        case .channels(let list): record(list, at: now)
+        case .connections(let list): record(list, at: now)
+        case .limits(let vhosts, let users): limits = (vhosts, users)
+        case .shovels(let list):
+            Self.replace(&shovels, by: list, key: \.id, new: { ($0, Timeline()) }) {
+                $0.info = $1
+                $0.ran.append($1.state == "running" || $1.state == "flow", at: now)
+            }
+        case .federationLinks(let list):
+            Self.replace(
+                &federationLinks, by: list, key: { [$0.vhost, $0.upstream, $0.type, $0.resource] },
+                new: { ($0, Timeline()) }
+            ) {
+                $0.info = $1
+                $0.ran.append($1.status == "running", at: now)
+            }
+        case .streamReaders(let list):
+            // Of a connection's readers of one stream, the one that is furthest behind counts.
+            let readers = list.filter { $0.active != false }.sorted { $0.lag ?? 0 > $1.lag ?? 0 }
+            Self.replace(
+                &streamReaders, by: readers, key: { [$0.queue.vhost, $0.queue.name, $0.connection?.name ?? ""] },
+                new: { ($0, Timeline()) }
+            ) {
+                $0.info = $1
+                $0.lag.append($1.lag.asCount, at: now)
+            }
+        case .streamPublishers(let list):
+            Self.replace(
+                &streamPublishers, by: list.filter { $0.reference?.isEmpty == false },
+                key: { [$0.queue.vhost, $0.queue.name, $0.connection?.name ?? "", $0.reference ?? ""] },
+                new: { ($0, Timeline()) }
+            ) { $0.confirmed.append($1.confirmed.asCount, at: now) }
+        case .queue(let queue, let past): queues[queue.id]?.record(alone: queue, past: past, at: now)
+        case .channelPast(let name, let past): record(past, ofChannel: name, at: now)
+        case .vhostPast(let name, let past):
+            vhosts[name.exact]?.history.prepend(past, at: now) { $0.setLevels(ready: 0, unacked: 0, total: 0) }
+            vhosts[name.exact]?.hasPast = true
+        case .userConnections(let user, let list): turnover[user.exact, default: Turnover()].record(list, at: now)
+        case .links(let name, let links):
+            guard var connection = connections[name] else { return }
+            Self.replace(&connection.links, by: links, key: \.id, new: { _ in Timeline() }) { $0.append($1, at: now) }
+            connection.askedAt = now
+            connections[name] = connection
+        case .unanswered(let request):
+            switch request {
+            case .queue(let id): queues[id]?.record(alone: nil, past: nil, at: now)
+            case .channelPast(let name): channels[name]?.hasPast = true
+            case .vhostPast(let name): vhosts[name.exact]?.hasPast = true
+            case .userConnections(let user): turnover[user.exact, default: Turnover()].record([], at: now)
+            case .links(let name): connections[name]?.askedAt = now
+            }
+        }
+    }
+
+    var capabilities: EndpointCapabilities {
+        broker?.capabilities ?? EndpointCapabilities(product: .warren, version: "")
+    }
+
+    /// Makes a table have exactly the objects of a list, and keeps what is known of those that it had before.
+    private static func replace<Key, Value, Item>(
+        _ table: inout [Key: Value], by list: [Item], key: (Item) -> Key, new: (Item) -> Value,
+        update: (inout Value, Item) -> Void
+    ) {
+        var old = exchange(&table, with: [:])
+        table.reserveCapacity(list.count)
+        for item in list {
+            let key = key(item)
+            guard table[key] == nil else { continue }
+            var value = old.removeValue(forKey: key) ?? new(item)
+            update(&value, item)
+            table[key] = value
+        }
+    }
+
+    private mutating func recordQueues<Item>(
+        _ list: [Item], id: (Item) -> QueueID, at now: Seconds, update: (inout QueueRecord, Item) -> Void
+    ) {
+        Self.replace(&queues, by: list, key: id, new: { _ in QueueRecord(at: now) }, update: update)
+        var sizes: [ObjectID: Int] = [:]
+        for id in queues.keys {
+            if let family = NamePattern(id.name) {
+                sizes[ObjectID(vhost: id.vhost, name: family.text), default: 0] += 1
+            }
+        }
+        Self.replace(&families, by: sizes.filter { $0.value > 1 }.map { $0 }, key: \.key, new: { _ in Timeline() }) {
+            $0.append($1.value, at: now)
+        }
+    }
+
+    private mutating func record(_ list: [VhostInfo], at now: Seconds) {
+        Self.replace(&vhosts, by: list, key: \.name.exact, new: { Tracked(info: $0) }) {
+            $0.info = $1
+            if $1.messageStats != nil { $0.history.record(Sample($1.messageStats), at: now) }
+        }
+    }
+
+    private mutating func record(_ list: [ExchangeInfo], at now: Seconds) {
+        Self.replace(&exchanges, by: list, key: \.id, new: { Tracked(info: $0) }) { exchange, info in
+            var sample = Sample(nil)
+            (sample.published, sample.accepted) = ((info.publishIn?.value).asCount, (info.publishOut?.value).asCount)
+            exchange.info = info
+            exchange.history.record(sample, at: now)
+        }
+    }
+
+    private mutating func record(_ list: [ChannelInfo], at now: Seconds) {
+        // Warren's own broker has no statistics for a virtual host, so those of its channels are added up.
+        var gains: [ExactName: (published: Int, dropped: Int, returned: Int)] = [:]
+        let isFirst = channels.isEmpty
+        Self.replace(&channels, by: list, key: \.name, new: { Tracked(info: $0) }) { channel, info in
+            var sample = Sample(info.messageStats)
+            sample.unacked = info.messagesUnacknowledged.asCount
+            if let vhost = info.vhost?.exact {
+                let (old, sum) = (channel.history.last ?? (isFirst ? sample : Sample(nil)), gains[vhost] ?? (0, 0, 0))
+                gains[vhost] = (
+                    sum.published + max(0, sample.published - old.published),
+                    sum.dropped + max(0, sample.dropped - old.dropped),
+                    sum.returned + max(0, sample.returned - old.returned)
+                )
+            }
+            channel.info = info
+            channel.history.record(sample, at: now)
+        }
+        for index in vhosts.values.indices
+        where vhosts.values[index].info.messageStats == nil && broker?.isRabbitMQ != true {
+            var (sum, gain) = (vhosts.values[index].history.last ?? Sample(nil), gains[vhosts.keys[index]] ?? (0, 0, 0))
+            (sum.published, sum.dropped, sum.returned) = (
+                sum.published + gain.0, sum.dropped + gain.1, sum.returned + gain.2
+            )
+            vhosts.values[index].history.record(sum, at: now)
+        }
+        let waiting = list.filter { $0.confirm == true && $0.messagesUnconfirmed ?? 0 > 0 }
+        Self.replace(&unconfirmed, by: waiting, key: \.name, new: { _ in Timeline() }) { waits, _ in
+            waits.append(true, at: now)
+        }
+        let open = list.map { (name: $0.name, count: $0.messagesUncommitted.asCount + $0.acksUncommitted.asCount) }
+        Self.replace(&uncommitted, by: open.filter { $0.count > 0 }, key: \.name, new: { _ in Timeline() }) {
+            $0.append($1.count, at: now)
+        }
+    }
+
+    /// A broker keeps no samples of a channel's unacknowledged messages, but its counters tell them.
+    private mutating func record(_ past: KeptCounters, ofChannel name: String, at now: Seconds) {
+        guard let latest = channels[name]?.history.last else { return }
+        let rejected = max(0, latest.delivered - latest.settled - latest.unacked)
+        channels[name]?.history.prepend(past, at: now) { $0.unacked = max(0, $0.delivered - $0.settled - rejected) }
+        channels[name]?.hasPast = true
+    }
+
+    private mutating func record(_ list: [ConnectionInfo], at now: Seconds) {
+        Self.replace(&connections, by: list, key: \.name, new: { Connection(info: $0) }) { connection, info in
+            connection.info = info
+            if info.channels != nil { connection.channels.append(info.channels.asCount, at: now) }
+            if info.isMQTT { connection.sent.append((info.sent?.value).asCount, at: now) }
+        }
+        // A connection is missing from the list during its first seconds.
+        devices = devices.filter { now - $0.value.connectedAt.end < Timeline<Int>.maxGap }
+        for info in list where info.isMQTT {
+            guard let name = info.client.given, let connectedAt = info.connectedAt else { continue }
+            let id = ObjectID(vhost: info.vhost ?? "", name: name)
+            devices[id, default: (info, Timeline())].connectedAt.append(connectedAt, at: now)
+        }
+        let byUser = Dictionary(grouping: list, by: \.user?.exact)
+        turnover = turnover.filter { now - $0.value.lookedAt < Timeline<Int>.maxGap || byUser[$0.key] != nil }
+        for case (let user?, let own) in byUser {
+            // RabbitMQ lists a connection only after some seconds, so its users are asked for one by one.
+            if broker?.isRabbitMQ == true {
+                turnover[user]?.learnNames(own)
+            } else {
+                turnover[user, default: Turnover()].record(own, at: now)
+            }
+        }
+    }
+}
+
+extension ShovelInfo {
+    /// A shovel from the broker's configuration file has no vhost.
+    var id: ObjectID { ObjectID(vhost: vhost ?? "", name: name) }
+}

@@ -1,0 +1,123 @@
+import WarrenManagementModel
+
+/// All that was seen of one queue.
+struct QueueRecord: Sendable {
+    /// The counts by which one of very many queues is chosen to be read.
+    struct Screening: Sendable {
+        var entry: QueueCounts.Entry
+        /// When they last changed, and when its consumers last settled a message.
+        var changedAt: Seconds
+        var settledAt: Seconds?
+    }
+
+    let firstSeen: Seconds
+    /// Nil until the queue's settings are known.
+    private(set) var rules: QueueRules?
+    private(set) var type: String?
+    private(set) var isExclusive = false
+    private(set) var isAutoDelete = false
+    /// The queue with its statistics, and when it was read.
+    private(set) var info: QueueInfo?
+    private(set) var readAt: Seconds?
+    /// The connection of an exclusive queue, once the queue was read by itself.
+    private(set) var owner: String?
+    private(set) var screening: Screening?
+
+    /// Whether the last list of settings had it as unavailable.
+    private(set) var isListedAsDown = false
+    /// The ready messages below the highest priority that has any (quorum queues of RabbitMQ 4.3).
+    private(set) var outranked = Timeline<Int>()
+
+    private(set) var history = Timeline<Sample>()
+    /// When it was last read by itself, and whether ``history`` begins with the broker's own samples.
+    private(set) var askedAt: Seconds?
+    private(set) var hasPast = false
+
+    private(set) var consumerCount: Int?
+    /// Nil while they are not known.
+    private(set) var consumers: [ConsumerInfo]?
+    /// When it last had a consumer, and one whose deliveries are not counted.
+    private(set) var consumedAt: Seconds?
+    private(set) var uncountedAt: Seconds?
+    /// Whether it has had a consumer other than Warren's own.
+    private(set) var hadApplication = false
+    /// Rises with each consumer that was not there at the reading before.
+    private(set) var arrivals = Timeline<Int>()
+
+    init(at now: Seconds) { firstSeen = now }
+
+    /// The newest figures; nil if it has none.
+    var latest: Sample? {
+        guard let entry = screening?.entry, entry.ready != nil else { return history.last }
+        var sample = history.last ?? Sample(nil)
+        sample.setLevels(ready: entry.ready, unacked: entry.unacknowledged, total: entry.total)
+        if history.last == nil { sample.settled = entry.settled.asCount }
+        return sample
+    }
+
+    mutating func record(settings queue: QueueInfo) {
+        isListedAsDown = !queue.isServing
+        if queue.effectivePolicyDefinition != nil || rules == nil { rules = QueueRules(queue) }
+        (type, isExclusive, isAutoDelete) = (queue.type, queue.exclusive == true, queue.autoDelete == true)
+    }
+
+    mutating func record(_ queue: QueueInfo, at now: Seconds) {
+        record(settings: queue)
+        (info, readAt, owner) = (queue, now, queue.owner?.name ?? owner)
+        if let sample = Sample(queue) { history.record(sample, at: now) }
+        if let levels = queue.messagesByPriority?.filter({ $0.value > 0 }) {
+            let lower = levels.sorted { Int($0.key) ?? 0 < Int($1.key) ?? 0 }.dropLast()
+            outranked.append(lower.reduce(0) { $0 + Optional($1.value).asCount }, at: now)
+        }
+        if history.start == now { hasPast = false }
+        record(consumerCount: queue.consumers, at: now)
+    }
+
+    /// The answer for this queue alone; nil if there was none.
+    mutating func record(alone queue: QueueInfo?, past: KeptCounters?, at now: Seconds) {
+        askedAt = now
+        // One of very many queues is read seldom, and the broker's samples fill the time in between.
+        if past != nil, screening != nil { history = Timeline() }
+        if let queue { record(queue, at: now) }
+        // Not so for a list of queues: Warren leaves the channels of the consumers out there.
+        if let listed = queue?.consumerDetails { record(listed, at: now) }
+        if let past { history.prepend(past, at: now) }
+        hasPast = true
+    }
+
+    mutating func record(_ entry: QueueCounts.Entry, at now: Seconds) {
+        let old = screening
+        screening = Screening(entry: entry, changedAt: old?.entry == entry ? old?.changedAt ?? now : now)
+        screening?.settledAt = old != nil && old?.entry.settled != entry.settled ? now : old?.settledAt
+        if let readAt, let screening, screening.changedAt <= readAt, !mayChangeUnseen { history.extend(to: now) }
+        type = type ?? entry.type
+        record(consumerCount: entry.consumers, at: now)
+    }
+
+    /// Whether messages may come and go while its counts stay the same. Those of all queues have no publishes.
+    var mayChangeUnseen: Bool {
+        guard let entry = screening?.entry, entry.consumers != 0 else {
+            return rules?.limitsLength == true || rules?.messageTTL != nil && rules?.deadLetterExchange == nil
+        }
+        return entry.settled == nil && history.last?.settled != history.value(ago: history.span)?.settled
+    }
+
+    mutating func record(_ listed: [ConsumerInfo], at now: Seconds) {
+        func identity(_ consumer: ConsumerInfo) -> [String?] { [consumer.channelDetails?.name, consumer.consumerTag] }
+        let known = consumers.map { Set($0.map(identity)) }
+        arrivals.append((arrivals.last ?? 0) + listed.count { known?.contains(identity($0)) == false }, at: now)
+        consumers = listed
+        hadApplication = hadApplication || listed.contains { !$0.consumerTag.hasPrefix("warren.") }
+        if !listed.allSatisfy(\.isCounted) { uncountedAt = now }
+    }
+
+    private mutating func record(consumerCount count: Int?, at now: Seconds) {
+        consumerCount = count ?? consumerCount
+        if count ?? 0 > 0 { consumedAt = now }
+    }
+}
+
+extension ConsumerInfo {
+    /// Whether it is on a channel of AMQP 0-9-1. RabbitMQ counts no other deliveries.
+    var isCounted: Bool { channelDetails?.number != nil }
+}

@@ -1,0 +1,173 @@
+package import WarrenManagementModel
+
+/// One answer of a broker. Every list is complete: it has the objects of all virtual hosts that the user may see.
+package enum Reading: Sendable, Codable {
+    case broker(BrokerTraits)
+    /// Whether the broker answers; the text says why it does not.
+    case contact(failure: String?)
+    case nodes([NodeReport])
+    /// The nodes that have an alarm, for a user who may not list the nodes.
+    case alarms([NodeReport])
+    case overview(Overview)
+    case vhosts([VhostInfo])
+    /// All queues with their statistics.
+    case queues([QueueInfo])
+    /// The counts of all queues, where ``queues(_:)`` would cost too much. They only tell which queues to read one by one.
+    case counts([QueueCounts.Entry])
+    /// All queues without statistics, beside ``counts(_:)``.
+    case settings([QueueInfo])
+    case exchanges([ExchangeInfo])
+    case bindings([BindingInfo])
+    case policies([PolicyInfo])
+    case consumers([ConsumerInfo])
+    case channels([ChannelInfo])
+    case connections([ConnectionInfo])
+    case limits(vhosts: [LimitInfo], users: [LimitInfo])
+    case shovels([ShovelInfo])
+    case federationLinks([FederationLink])
+    case streamReaders([StreamReader])
+    case streamPublishers([StreamPublisher])
+    /// A list could not be read. The text says why, and what to do about it.
+    case failed(Source, reason: String)
+
+    /// The answers to a ``Request``. `past` is nil if the broker keeps no samples.
+    case queue(QueueInfo, past: KeptCounters?)
+    case channelPast(String, KeptCounters)
+    case vhostPast(String, KeptCounters)
+    case userConnections(String, [ConnectionInfo])
+    case links(connection: String, [Link])
+    /// The broker refused a request, or its object is gone.
+    case unanswered(Request)
+
+    /// The list that it has; nil for any other reading.
+    package var source: Source? {
+        switch self {
+        case .nodes: .nodes
+        case .overview: .overview
+        case .vhosts: .vhosts
+        case .queues, .counts: .queues
+        case .settings: .settings
+        case .exchanges: .exchanges
+        case .bindings: .bindings
+        case .policies: .policies
+        case .consumers: .consumers
+        case .channels: .channels
+        case .connections: .connections
+        case .limits: .limits
+        case .shovels: .shovels
+        case .federationLinks: .federationLinks
+        case .streamReaders: .streamReaders
+        case .streamPublishers: .streamPublishers
+        case .broker, .contact, .alarms, .failed, .queue, .channelPast, .vhostPast, .userConnections, .links,
+            .unanswered:
+            nil
+        }
+    }
+}
+
+/// A list that a diagnosis needs, in the order in which to read them.
+package enum Source: String, CaseIterable, Sendable, Codable {
+    case overview, nodes, vhosts, queues, settings, policies, exchanges, bindings, connections, consumers, channels,
+        limits
+    case shovels
+    case federationLinks = "federation links"
+    case streamReaders = "stream readers"
+    case streamPublishers = "stream publishers"
+}
+
+/// What the rules must know about a broker as a product, and about the user.
+package struct BrokerTraits: Hashable, Sendable, Codable {
+    /// False for Warren and LavinMQ.
+    package var isRabbitMQ: Bool
+    /// As the broker reports it, such as "4.3.6".
+    package var version: String
+    /// How often its statistics change.
+    package var statisticsInterval: Seconds
+    /// Whether it shows the links of AMQP 1.0 connections.
+    package var listsSessions: Bool
+    /// Whether the user sees the connections and channels of other users.
+    package var seesAllClients: Bool
+
+    /// Keeps only what the rules use, so that a recording stays small.
+    package init(_ broker: EndpointCapabilities) {
+        (isRabbitMQ, version, listsSessions) = (broker.product == .rabbitMQ, broker.version, broker.listsSessions)
+        statisticsInterval = broker.product == .warren ? 0 : broker.statisticsInterval / .seconds(1)
+        seesAllClients = broker.user?.has(.monitoring) != false
+    }
+
+    var capabilities: EndpointCapabilities {
+        EndpointCapabilities(product: isRabbitMQ ? .rabbitMQ : .warren, version: version)
+    }
+}
+
+/// The state of one node.
+package struct NodeReport: Hashable, Sendable, Codable {
+    /// In full, such as "rabbit@mq-1".
+    package var name: String
+    /// The monitor's conclusion from the answers of all nodes.
+    package var state: FaultState.State
+    /// Since when it has been in that state; nil if that is not known.
+    package var since: Seconds?
+    /// "memory" and "disk"; nil if the broker does not say.
+    package var alarms: [String]?
+    /// The nodes that it cannot reach, although they run.
+    package var unreachable: [String]
+
+    /// Whether ``since`` is within seconds of the change; nil like false.
+    var isSinceExact: Bool?
+    /// See ``ClusterNode/evidence`` and ``ClusterNode/seenFrom``.
+    var evidence, seenFrom: String?
+    /// See ``Cluster/isSplit`` and ``Cluster/isWaitingForUnknownNode``; nil like false.
+    var isSplit, isWaiting: Bool?
+
+    /// The nodes of a cluster, with their alarms from the list of nodes. `areDated`: the cluster has the diagnosis's clock.
+    package static func all(in cluster: Cluster, listed: [NodeInfo], areDated: Bool) -> [NodeReport] {
+        cluster.nodes.map { node in
+            var report = NodeReport(
+                listed.first { $0.name == node.name } ?? NodeInfo(name: node.name), state: node.state)
+            let cut = cluster.cutLinks.filter { $0.between.first == node.name }.compactMap(\.between.last)
+            report.unreachable = (report.unreachable + cut).distinctNames
+            if areDated, let since = node.since {
+                (report.since, report.isSinceExact) = (since / 1_000, node.notBefore.map { since - $0 < 10_000 })
+            }
+            (report.evidence, report.seenFrom) = (node.evidence.isEmpty ? nil : node.evidence, node.seenFrom)
+            (report.isSplit, report.isWaiting) = (
+                cluster.isSplit ? true : nil, cluster.isWaitingForUnknownNode ? true : nil
+            )
+            return report
+        }
+    }
+
+    /// A node with the alarms and partitions that it reports.
+    package init(_ node: NodeInfo, state: FaultState.State, since: Seconds? = nil) {
+        (name, self.state, self.since, unreachable) = (node.name, state, since, node.partitions)
+        guard node.memAlarm != nil || node.memUsed != nil else { return }
+        alarms = [("memory", node.memAlarm), ("disk", node.diskFreeAlarm)].filter { $0.1 == true }.map(\.0)
+    }
+}
+
+/// One link of an AMQP 1.0 client. No counter of the management API includes its messages.
+package struct Link: Hashable, Sendable, Codable {
+    /// The numbers of its session and its handle, which identify it within its connection.
+    let id: [Int]
+    let isConsumer: Bool
+    /// The queue that it consumes.
+    let queue: String?
+    let address: String?
+    let credit: Int?
+    let deliveryCount: Int
+    /// The deliveries that its session has not settled, on any link.
+    let unsettled: Int
+
+    /// The links of a connection's sessions.
+    package static func all(in sessions: [SessionInfo]) -> [Link] {
+        sessions.flatMap { session in
+            (session.incoming.map { ($0, false) } + session.outgoing.map { ($0, true) }).map { link, isConsumer in
+                Link(
+                    id: [session.number ?? 0, link.handle ?? 0], isConsumer: isConsumer, queue: link.queue,
+                    address: link.address, credit: link.credit, deliveryCount: link.deliveryCount.asCount,
+                    unsettled: session.unsettled.asCount)
+            }
+        }
+    }
+}

@@ -1,0 +1,143 @@
+package import WarrenManagementModel
+
+/// A question about one object, whose answer the lists do not have.
+package enum Request: Hashable, Sendable, Codable {
+    /// The queue with its consumers and its past.
+    case queue(QueueID)
+    case channelPast(String)
+    case vhostPast(String)
+    case userConnections(String)
+    /// The links of an AMQP 1.0 connection.
+    case links(connection: String)
+
+    /// A queue that is worth reading by itself.
+    struct Suspect {
+        let id: QueueID
+        /// The lowest is read first.
+        let rank: Int
+        let isFirst: Bool
+
+        /// Whether a verdict must wait for it.
+        var isUrgent: Bool { rank < Request.idleRank }
+    }
+
+    /// The rank of a queue that holds nothing, and only may have lost its publisher.
+    private static let idleRank = 4
+    /// At most this many users and AMQP 1.0 connections are asked for in one round.
+    private static let maxClients = 50
+
+    static func all(_ facts: Facts) -> [Request] {
+        let suspects = facts.suspects.sorted { ($0.rank, $0.id) < ($1.rank, $1.id) }
+        let (first, later) = (suspects.prefix { $0.rank < 2 }, suspects.drop { $0.rank < 2 })
+        guard facts.observed.broker?.isRabbitMQ == true else { return suspects.map { .queue($0.id) } }
+        return users(facts) + first.map { .queue($0.id) } + channels(facts) + links(facts) + vhosts(facts)
+            + later.map { .queue($0.id) }
+    }
+
+    static func suspects(_ facts: Facts) -> [Suspect] {
+        let observed = facts.observed
+        guard
+            observed.isScreened
+                ? observed.readAt[.settings] != nil : observed.broker?.isRabbitMQ == true && facts.hasCounters
+        else { return owners(facts) }
+        return observed.queues.compactMap { id, record in
+            guard record.type != "stream" else { return nil }
+            let rank = observed.isScreened ? rank(screened: id, record, facts) : rank(record, facts)
+            return rank.map { Suspect(id: id, rank: $0, isFirst: record.askedAt == nil) }
+        } + owners(facts)
+    }
+
+    /// Where every queue is in the list, its past is needed once, and only if it is from before the first reading.
+    private static func rank(_ record: QueueRecord, _ facts: Facts) -> Int? {
+        guard !record.hasPast, record.history.span < facts.windows[4], let latest = record.latest,
+            record.firstSeen < (facts.observed.startedAt ?? 0) + facts.patience
+                || record.history.start > record.firstSeen + facts.patience
+        else { return nil }
+        if latest.total > 0 { return latest.unacked > 0 ? 0 : 1 }
+        if latest.discarded > 0 || latest.unread > 0 || latest.redelivered > 0 { return 3 }
+        return latest.published > 0 && record.info?.messageStats?.publish?.rate == 0 && !record.isExclusive
+            ? idleRank : nil
+    }
+
+    /// Of very many queues, one is read when its counts look wrong, and again when they change.
+    private static func rank(screened id: QueueID, _ record: QueueRecord, _ facts: Facts) -> Int? {
+        guard let screening = record.screening, let latest = record.latest, !facts.leaked.contains(.queue(id)) else {
+            return nil
+        }
+        let (entry, isTroubled) = (screening.entry, facts.troubled.contains(.queue(id)) || record.isListedAsDown)
+        let lost = entry.delivered.asCount - entry.settled.asCount - latest.unacked
+        let hasStopped =
+            screening.settledAt.map { (facts.patience...2 * facts.patience).contains(facts.now - $0) } == true
+        guard latest.total > 0 || lost > 0 || isTroubled || hasStopped else { return nil }
+        if let askedAt = record.askedAt {
+            // Without samples of the broker, only frequent readings make a history.
+            let pause = facts.patience * (isTroubled || facts.observed.broker?.isRabbitMQ != true ? 0.25 : 1)
+            let isNew = screening.changedAt > askedAt || record.mayChangeUnseen || isTroubled || hasStopped
+            guard isNew, facts.now - askedAt >= pause else { return nil }
+        }
+        // Its messages leave by themselves.
+        if let queue = facts.queue(id), queue.role == .delay, queue.rules.messageTTL != nil,
+            !queue.deadLetterFate.isLost,
+            queue.reachedLimit == nil, queue.failingSources.isEmpty, !isTroubled
+        {
+            return nil
+        }
+        let isSettling = screening.settledAt.map { facts.now - $0 < facts.patience / 3 } == true
+        if latest.unacked > 0, !isSettling { return record.askedAt == nil ? 0 : 2 }
+        if isTroubled { return 1 }
+        return latest.ready > 0 ? record.askedAt == nil ? 2 : 3 : latest.total > 0 && lost <= 0 ? nil : idleRank
+    }
+
+    /// One exclusive queue of each family that leaks: only the queue by itself names its connection.
+    private static func owners(_ facts: Facts) -> [Suspect] {
+        facts.troubled.filter { $0.type == .queue }.compactMap { object in
+            let record = facts.observed.queues[object.id]
+            return record?.isExclusive == true && record?.askedAt == nil
+                ? Suspect(id: object.id, rank: idleRank, isFirst: true) : nil
+        }.min { $0.id < $1.id }.map { [$0] } ?? []
+    }
+
+    /// The channels that hold messages and have stood still since they were first listed.
+    private static func channels(_ facts: Facts) -> [Request] {
+        facts.observed.channels.values.filter { channel in
+            let history = channel.history
+            let looksStalled =
+                history.span == 0
+                ? history.last?.unacked ?? 0 > 0 && channel.info.messageStats?.ack?.rate ?? 0 == 0
+                : history.stalledFor >= max(history.span, facts.lag / 3)
+            return !channel.hasPast && history.span < facts.windows[3] && looksStalled
+        }.map(\.info.name).sorted().map(Request.channelPast)
+    }
+
+    private static func vhosts(_ facts: Facts) -> [Request] {
+        facts.observed.vhosts.values.filter { !$0.hasPast && $0.history.last?.unroutable ?? 0 > 0 }.map(\.info.name)
+            .sorted()
+            .map(Request.vhostPast)
+    }
+
+    /// While connections are being opened, the users are asked in turn, and those with short-lived ones every time.
+    private static func users(_ facts: Facts) -> [Request] {
+        let observed = facts.observed
+        guard
+            observed.overview?.connectionsCreated?.rate ?? 0 > 0
+                || observed.connectionsCreated.change(over: facts.patience / 2) > 1
+        else { return [] }
+        let users = Set(observed.connections.values.compactMap(\.info.user?.exact)).union(observed.turnover.keys)
+        func urgency(_ user: ExactName) -> (Seconds, ExactName) {
+            guard let turnover = observed.turnover[user] else { return (0, user) }
+            let isActive =
+                turnover.hasNewcomer || facts.now - (turnover.visits.last?.seenAt ?? -.infinity) < facts.patience
+            return (isActive || turnover.looks.count < 3 ? -1 : turnover.lookedAt + facts.patience / 2, user)
+        }
+        return users.map(urgency).filter { $0.0 <= facts.now }.sorted(by: <).prefix(maxClients).map {
+            .userConnections($0.1.wrappedValue)
+        }
+    }
+
+    private static func links(_ facts: Facts) -> [Request] {
+        guard facts.observed.broker?.listsSessions == true else { return [] }
+        return facts.observed.connections.values.filter(\.info.hasSessions).map { ($0.askedAt ?? -1, $0.info.name) }
+            .sorted(by: <)
+            .prefix(maxClients).map { .links(connection: $0.1) }
+    }
+}

@@ -1,0 +1,117 @@
+import WarrenManagementModel
+
+/// The figures of a queue, a channel, an exchange or a virtual host at one moment. What an object lacks is 0.
+///
+/// The counters include only clients of AMQP 0-9-1, and no dead letters.
+struct Sample: Hashable, Sendable {
+    var ready = 0
+    var unacked = 0
+    /// Messages that a quorum queue keeps back: delayed retries, and dead letters on their way.
+    var keptBack = 0
+
+    var published = 0
+    /// The publishes that were confirmed; of an exchange, those that it routed, once for each queue.
+    var accepted = 0
+    var delivered = 0
+    var redelivered = 0
+    /// Deliveries that were acknowledged or needed no acknowledgement.
+    var settled = 0
+    /// `basic.get` that found nothing.
+    var emptyPolls = 0
+    var dropped = 0
+    var returned = 0
+
+    var total: Int { ready + unacked + keptBack }
+    var firstDeliveries: Int { delivered - redelivered }
+    var unroutable: Int { dropped + returned }
+    /// Rises by one for each message that leaves a queue without ever being delivered.
+    var unread: Int { published - firstDeliveries - ready }
+    /// Rises by one for each delivered message that is neither acknowledged nor delivered again.
+    var discarded: Int { firstDeliveries - settled - unacked - keptBack }
+
+    private static var counters: [WritableKeyPath<Sample, Int>] {
+        [\.published, \.accepted, \.delivered, \.redelivered, \.settled, \.emptyPolls, \.dropped, \.returned]
+    }
+
+    /// From figures by their names in the HTTP API.
+    fileprivate init(_ figure: (String) -> Int?) {
+        func count(_ name: String) -> Int { figure(name).asCount }
+        (ready, unacked) = (count("messages_ready"), count("messages_unacknowledged"))
+        keptBack = max(0, count("messages") - ready - unacked)
+        (published, accepted, delivered) = (count("publish"), count("confirm"), count("deliver_get"))
+        (redelivered, emptyPolls) = (count("redeliver"), count("get_empty"))
+        settled = count("ack") + count("deliver_no_ack") + count("get_no_ack")
+        (dropped, returned) = (count("drop_unroutable"), count("return_unroutable"))
+    }
+
+    init(_ stats: MessageStats?) {
+        func count(_ counter: (MessageStats) -> Measured?) -> Int { (stats.flatMap(counter)?.value).asCount }
+        (published, accepted, delivered) = (count { $0.publish }, count { $0.confirm }, count { $0.deliverGet })
+        (redelivered, emptyPolls) = (count { $0.redeliver }, count { $0.getEmpty })
+        settled = count { $0.ack } + count { $0.deliverNoAck } + count { $0.getNoAck }
+        (dropped, returned) = (count { $0.dropUnroutable }, count { $0.returnUnroutable })
+    }
+
+    /// Nil if the queue has no counts yet.
+    init?(_ queue: QueueInfo) {
+        guard queue.messagesReady != nil else { return nil }
+        self.init(queue.messageStats)
+        setLevels(ready: queue.messagesReady, unacked: queue.messagesUnacknowledged, total: queue.messages)
+    }
+
+    mutating func setLevels(ready: Int?, unacked: Int?, total: Int?) {
+        (self.ready, self.unacked) = (ready.asCount, unacked.asCount)
+        keptBack = max(0, total.asCount - self.ready - self.unacked)
+    }
+
+    fileprivate func hasFallen(from earlier: Sample) -> Bool {
+        published < earlier.published || delivered < earlier.delivered || settled < earlier.settled
+            || unroutable < earlier.unroutable
+    }
+
+    fileprivate mutating func raiseCounters(to earlier: Sample) {
+        for counter in Self.counters { self[keyPath: counter] = max(self[keyPath: counter], earlier[keyPath: counter]) }
+    }
+}
+
+extension Timeline<Sample> {
+    /// An answer may come from a cache that is this much older than the one before.
+    private static let cacheAge: Seconds = 30
+
+    /// Adds a sample. Counters that begin anew, as after a restart, begin a new timeline.
+    mutating func record(_ sample: Sample, at now: Seconds) {
+        var sample = sample
+        if let last, sample.hasFallen(from: last) {
+            if sample.hasFallen(from: value(ago: Self.cacheAge) ?? last) {
+                self = Timeline()
+            } else {
+                sample.raiseCounters(to: last)
+            }
+        }
+        append(sample, at: now)
+    }
+
+    /// Puts the broker's own samples before those that were seen here.
+    mutating func prepend(_ past: KeptCounters, at now: Seconds, adjust: (inout Sample) -> Void = { _ in }) {
+        let (seen, step) = (rows, Seconds(KeptCounters.step))
+        let count = Swift.min(past.figures.values.map(\.count).max() ?? 0, KeptCounters.span / KeptCounters.step + 1)
+        self = Timeline()
+        for index in (0..<count).reversed() {
+            // The newest sample is between 0 and one step old.
+            let time = now - step * (Seconds(index) + 0.5)
+            guard time < seen.first?.time ?? now else { break }
+            var sample = Sample { name in past.figures[name].flatMap { index < $0.count ? $0[index] : $0.last } }
+            adjust(&sample)
+            record(sample, at: time)
+        }
+        for row in seen {
+            record(row.value, at: row.time)
+            extend(to: row.until)
+        }
+    }
+}
+
+extension Int? {
+    /// A count of a broker in a range in which no sum overflows; 0 if it is missing.
+    var asCount: Int { Swift.min(Swift.max(self ?? 0, 0), QueueCounts.maxCount) }
+}

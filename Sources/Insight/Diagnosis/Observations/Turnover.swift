@@ -1,0 +1,51 @@
+import WarrenManagementModel
+
+/// The short-lived connections of one user, found by comparing one look at its connections with the next.
+struct Turnover: Sendable {
+    /// A connection that was opened and closed while it was watched.
+    struct Visit: Sendable {
+        let connection: String
+        let vhost: String?
+        let seenAt: Seconds
+    }
+
+    /// A connection that stays for longer is no visit.
+    private static let maxStay: Seconds = 20
+    private static let maxVisits = 200
+
+    /// The times of the last looks.
+    private(set) var looks: [Seconds] = []
+    private(set) var visits: [Visit] = []
+    /// What the client of such a connection calls itself, if the broker has ever listed one.
+    private(set) var clientName: String?
+    /// The connections of the last look. One from the first look has no time.
+    private var open: [String: (vhost: String?, seenAt: Seconds?)] = [:]
+    private var names: [String: String] = [:]
+
+    var lookedAt: Seconds { looks.last ?? -.infinity }
+
+    /// Whether the last look found a connection that the one before had not.
+    var hasNewcomer: Bool { open.values.contains { $0.seenAt == lookedAt } }
+
+    mutating func record(_ connections: [ConnectionInfo], at now: Seconds) {
+        let (before, isFirst) = (open, now - lookedAt > Timeline<Int>.maxGap)
+        open = Dictionary(connections.map { ($0.name, before[$0.name] ?? ($0.vhost, isFirst ? nil : now)) }) { $1 }
+        for (name, gone) in before where open[name] == nil {
+            guard let seenAt = gone.seenAt, lookedAt - seenAt < Self.maxStay else { continue }
+            visits.append(Visit(connection: name, vhost: gone.vhost, seenAt: seenAt))
+            clientName = names[name] ?? clientName
+        }
+        learnNames(connections)
+        names = names.filter { open[$0.key] != nil }
+        visits = visits.suffix(Self.maxVisits)
+        looks = looks.suffix(Self.maxVisits) + [now]
+    }
+
+    mutating func learnNames(_ connections: [ConnectionInfo]) {
+        for connection in connections {
+            guard let name = connection.client.given else { continue }
+            if open[connection.name]?.seenAt != nil { names[connection.name] = name }
+            if visits.last?.connection == connection.name { clientName = name }
+        }
+    }
+}

@@ -1,0 +1,54 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// An MQTT client ID has a new connection every few seconds. A broker closes a client's connection
+/// when another client connects with the same ID (MQTT 3.1.1, section 3.1.4), so two such clients take turns for ever.
+struct ClientIDClash: Rule {
+    static let kind = Problem.Kind.clientIDClash
+    static let needs = [Source.connections]
+    static let explains: Set<Problem.Kind> = [.connectionChurn]
+
+    /// A device on a poor network reconnects too, but not so many times in a row.
+    private static let minConnections = 4
+
+    let clientIDs: [String]
+
+    static func find(in facts: Facts) -> [Finding] {
+        let clashing = facts.observed.devices.values.filter { info, connectedAt in
+            let isOpen =
+                facts.problem(kind, of: BrokerObject(.user, info.user ?? ""))?.objects.contains(Client(info).object)
+                == true
+            guard facts.now - connectedAt.end + connectedAt.unchangedFor < facts.windows[isOpen ? 2 : 1] else {
+                return false
+            }
+            // The looks miss many connections, but some of those that they find follow each other closely.
+            let times = connectedAt.values(from: 3 * facts.patience)
+            let quick = zip(times, times.dropFirst()).count { Seconds($1) - Seconds($0) <= facts.windows[0] * 1_000 }
+            return isOpen || times.count >= minConnections && quick >= 2
+        }
+        return Dictionary(grouping: clashing) { [$0.info.vhost, $0.info.user] }.values.map { devices in
+            let clients = devices.map { Client($0.info) }.sorted { $0.name < $1.name }
+            return Self(clientIDs: clients.map(\.name)).finding(
+                .warning, BrokerObject(.user, clients[0].user ?? ""),
+                with: clients.map(\.object) + [BrokerObject(.vhost, clients[0].vhost)],
+                lasted: devices.map { $0.connectedAt.risingFor(gap: facts.patience) }.max() ?? 0)
+        }
+    }
+
+    var size: Double { Double(clientIDs.count) }
+
+    var summary: String {
+        "\(clientIDs.listed) \(clientIDs.count == 1 ? "keeps" : "keep") reconnecting: two MQTT clients may share a client ID"
+    }
+
+    var evidence: [String] {
+        ["The same ID has had one new connection after another, each only seconds after the last."]
+    }
+    var outlook: String? {
+        "Each of two such clients is offline while the other is connected, and misses its messages."
+    }
+
+    var remedies: [Remedy] {
+        [Remedy("Look for \"duplicate id\" in the broker's log, and give each device a client ID of its own.")]
+    }
+}

@@ -1,0 +1,83 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// Queues with generated names pile up.
+struct QueueLeak: Rule {
+    static let kind = Problem.Kind.queueLeak
+    static let explains: Set<Problem.Kind> = [.noConsumer, .limitReached, .queueFull, .messagesExpire]
+
+    private static let minQueues = 20
+    /// So many abandoned queues with random names are a leak even if no more are coming.
+    private static let minAbandoned = 50
+
+    let pattern: String
+    let queues: Int
+    let perSecond: Double
+    let withConsumers: Int
+    let client: Client?
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.observed.families.compactMap { family, counts in
+            guard let count = counts.last, count >= minQueues else { return nil }
+            let subject = BrokerObject.queue(family)
+            let rate = facts.leakRate(of: counts)
+            guard rate != nil || count >= minAbandoned || facts.isOpen(kind, subject) else { return nil }
+            let members = facts.observed.queues.keys.filter {
+                $0.vhost === family.vhost && NamePattern($0.name)?.text == family.name
+            }.sorted().compactMap(facts.queue)
+            let consumed = members.filter(\.hasConsumers)
+            let owners = Dictionary(
+                grouping: consumed.flatMap { $0.record.consumers ?? [] }.compactMap {
+                    facts.client(of: $0.channelDetails, in: family.vhost)
+                },
+                by: \.connection)
+            let owner =
+                owners.count == 1
+                ? owners.values.first?.first
+                : members.lazy.compactMap { $0.record.owner.flatMap { facts.observed.connections[$0] } }.first.map {
+                    Client($0.info)
+                }
+            // One queue for each client is normal. So is one that goes by itself, or that has another purpose than to be consumed.
+            let abandoned = members.count {
+                !$0.hasConsumers && $0.record.rules != nil && $0.rules.expires == nil && $0.role == .work
+            }
+            let isRandom = members.first.flatMap { NamePattern($0.id.name)?.isRandom } == true
+            let isPiling =
+                (rate != nil || facts.isOpen(kind, subject))
+                && (abandoned * 2 >= count || owners.count * 10 <= consumed.count && isRandom)
+            guard isPiling || isRandom && abandoned >= minAbandoned else { return nil }
+            let vhost = BrokerObject(.vhost, family.vhost)
+            return Self(
+                pattern: family.name, queues: count, perSecond: rate ?? 0, withConsumers: consumed.count, client: owner
+            )
+            .finding(
+                .warning, subject,
+                with: [vhost] + (owner?.user.map { [BrokerObject(.user, $0)] } ?? []) + members.map(\.object),
+                lasted: counts.notFallenFor, chart: (.queues, counts))
+        }
+    }
+
+    var clients: [Client] { client.map { [$0] } ?? [] }
+    var size: Double { perSecond }
+
+    var summary: String {
+        "\(client?.name ?? "a client") leaks queues: \(queues.grouped) with such names"
+            + (perSecond > 0 ? ", +\(perSecond.perSecond)" : "")
+    }
+
+    var evidence: [String] {
+        [
+            "Their names are generated, and \(withConsumers == 0 ? "none" : withConsumers.grouped) of them \(withConsumers > 1 ? "have" : "has") a consumer."
+        ]
+            + (client == nil ? ["The broker does not say which client has declared them."] : [])
+    }
+
+    var outlook: String? { "Each takes memory, and collects messages if it is bound." }
+
+    var remedies: [Remedy] {
+        [
+            Remedy("Make the application delete each queue, or use one reply queue."),
+            Remedy("Set \"expires\" for \(pattern) with a policy, so that unused ones are deleted."),
+        ]
+    }
+}

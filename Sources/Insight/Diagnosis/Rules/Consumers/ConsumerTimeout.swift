@@ -1,0 +1,84 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A delivery is close to the consumer timeout, or has exceeded it and was delivered again (RabbitMQ, "Consumers": delivery
+/// acknowledgement timeout).
+struct ConsumerTimeout: Rule {
+    static let kind = Problem.Kind.consumerTimeout
+    static let explains = StuckConsumer.explains.union([.redeliveryLoop])
+
+    /// The share of the timeout from which a delivery is close to it.
+    private static let nearShare = 0.6
+
+    let client: Client?
+    let heldSeconds: Seconds
+    let timeoutSeconds: Seconds
+    let hasTimedOut: Bool
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            // Between a timeout and the next delivery, the queue has no consumer that holds anything.
+            let earlier = facts.problem(kind, of: queue.object)?.cause as? Self
+            let isBetween =
+                earlier != nil && queue.latest.total > 0 && queue.settled.change(over: facts.patience) == 0
+                && queue.history.map { $0.unacked > 0 }.unchangedFor < facts.patience
+            return (Self(queue) ?? (isBetween ? earlier : nil)).map {
+                $0.finding(
+                    .warning, queue.object, lasted: $0.heldSeconds, chart: (.unacked, queue.history.map(\.unacked)))
+            }
+        }
+    }
+
+    init?(_ queue: QueueFacts) {
+        guard queue.latest.total > 0, queue.isCounted else { return nil }
+        let stall = queue.stalls.first
+        guard let consumer = stall?.consumer ?? queue.consumers.first, let timeout = queue.timeout(of: consumer) else {
+            return nil
+        }
+        // After a timeout the same message is delivered again, so the count of deliveries no longer tells its age.
+        let waited = min(queue.settled.unchangedFor, queue.total.duration { $0 > 0 })
+        let redelivered = queue.history.map(\.redelivered)
+        hasTimedOut =
+            waited >= 0.9 * timeout && redelivered.change(over: waited) > 0
+            && redelivered.rows.contains { $0.until - $0.time >= 0.8 * timeout && $0.until > redelivered.end - waited }
+            && queue.history.values(from: waited).count { $0.unacked == 0 } <= 2 * Int(waited / timeout + 1)
+        guard hasTimedOut || stall?.seconds ?? 0 >= Self.nearShare * timeout else { return nil }
+        (client, heldSeconds, timeoutSeconds) = (consumer.client, hasTimedOut ? waited : stall?.seconds ?? 0, timeout)
+    }
+
+    var clients: [Client] { client.map { [$0] } ?? [] }
+
+    var summary: String {
+        let (name, timeout) = (client?.name ?? "its consumer", timeoutSeconds.asAge)
+        return hasTimedOut
+            ? "\(name) exceeded the consumer timeout of \(timeout), and has started the same message again"
+            : "\(name) has held a message for \(heldSeconds.asAge), and is about to exceed the consumer timeout of \(timeout)"
+    }
+
+    var evidence: [String] {
+        ["Nothing was acknowledged for \(heldSeconds.asAge)."]
+            + (hasTimedOut ? ["A message was delivered again after the timeout."] : [])
+    }
+
+    var outlook: String? {
+        hasTimedOut
+            ? "If the job needs longer than the timeout, it starts again and again and never finishes."
+            : "In \((timeoutSeconds - heldSeconds).asAge) the broker takes the message back, and the job starts again."
+    }
+
+    var remedies: [Remedy] {
+        [
+            Remedy(
+                "If the job needs this long, raise consumer-timeout with a policy, or split the job. Otherwise restart the worker."
+            )
+        ]
+    }
+}
+
+extension QueueFacts {
+    /// Nil if it has none, or if the broker does not say.
+    func timeout(of consumer: Consumer) -> Seconds? {
+        let milliseconds = consumer.info.consumerTimeout ?? rules["consumer-timeout"]?.integerValue
+        return milliseconds.flatMap { $0 > 0 ? Seconds($0) / 1_000 : nil }
+    }
+}

@@ -1,0 +1,77 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// The same messages are delivered again and again: a consumer requeues them at once, or crashes on them.
+struct RedeliveryLoop: Rule {
+    static let kind = Problem.Kind.redeliveryLoop
+    static let explains = StuckConsumer.explains.union([
+        .stuckConsumer, .noConsumer, .deadLettersLost, .connectionChurn,
+    ])
+
+    /// False if they may also be many messages that each fail once.
+    let isCertain: Bool
+    let redeliveriesPerSecond: Double
+    let acksPerSecond: Double
+    /// Whether consumers keep leaving and coming back.
+    let isCrashing: Bool
+    let clients: [Client]
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            let redelivered = queue.history.map(\.redelivered)
+            guard queue.latest.redelivered > 0, !queue.delaysRetries,
+                // Each held message is redelivered once after a restart of its consumer.
+                let (rate, window) = facts.steadyRate(
+                    of: redelivered, slack: { 3 * (queue.history.values(from: $0).map(\.unacked).max() ?? 0) + 3 }),
+                window >= facts.windows[0]
+            else { return nil }
+            let acks = queue.settled.rate(over: window)
+            // Messages that fail once and then succeed make fewer redeliveries than acks.
+            let isLoop = rate >= (facts.problem(kind, of: queue.object)?.severity == .warning ? 1 : 1.5) * acks
+            guard rate >= acks / 4 else { return nil }
+            let clients = queue.consumers.compactMap(\.client)
+            let cause = Self(
+                isCertain: isLoop, redeliveriesPerSecond: rate, acksPerSecond: acks,
+                isCrashing: queue.record.arrivals.change(over: facts.windows[2]) > clients.count,
+                clients: clients.count == 1 ? clients : [])
+            let users = cause.isCrashing ? clients.compactMap { $0.user.map { BrokerObject(.user, $0) } } : []
+            return cause.finding(
+                isLoop ? .warning : .info, queue.object, with: users, lasted: redelivered.risingFor(gap: window / 3),
+                chart: (.redeliveries, redelivered))
+        }
+    }
+
+    var summary: String {
+        guard isCertain else {
+            return "\(redeliveriesPerSecond.perSecond) are redelivered: a message may be in a redelivery loop"
+        }
+        return isCrashing
+            ? "its consumer keeps crashing on a message: a redelivery loop, \(redeliveriesPerSecond.perSecond)"
+            : "a message is requeued over and over: a redelivery loop, \(redeliveriesPerSecond.perSecond)"
+    }
+
+    var size: Double { redeliveriesPerSecond }
+
+    var evidence: [String] {
+        ["\(redeliveriesPerSecond.perSecond) are redelivered, and \(acksPerSecond.perSecond) acknowledged."]
+            + (isCrashing ? ["Its consumers keep disconnecting and coming back."] : [])
+    }
+
+    var outlook: String? {
+        "It goes on until the message is removed or reaches a delivery limit. A restart of the consumer does not end it."
+    }
+
+    var remedies: [Remedy] {
+        [
+            Remedy("Make the consumer reject the message without requeueing it, into a dead-letter queue."),
+            Remedy(.browse, "Stop the consumer, then find the message at the head of the queue and move it away."),
+        ]
+    }
+}
+
+extension QueueFacts {
+    /// Whether returned messages wait before they are delivered again (RabbitMQ 4.3).
+    var delaysRetries: Bool {
+        record.info?.delayedRetry.map { $0 != "disabled" } ?? (rules["delayed-retry-type"] != nil)
+    }
+}

@@ -1,0 +1,108 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// Consumers work, but more slowly than messages arrive, and for longer than any burst before.
+struct SlowConsumers: Rule {
+    static let kind = Problem.Kind.slowConsumers
+    static let explains: Set<Problem.Kind> = [.queueFull, .messagesExpire]
+
+    private static let minGrowth = 10
+
+    let ready: Int
+    let growthPerSecond: Double
+    /// Nil if deliveries are not counted.
+    let outPerSecond: Double?
+    let consumers: Int
+    /// The messages that get no turn, because some of a higher priority are always ready; nil if there are none.
+    let starved: Int?
+    let forecast: Forecast?
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            guard queue.latest.ready >= minGrowth, queue.role == .work, queue.isServing else { return nil }
+            let (ready, forecast) = (queue.ready, queue.forecast)
+            let backlogged = ready.duration { $0 > 0 }
+            let earlier = ready.map { $0 > 0 }.rows.dropLast().filter(\.value).map { $0.until - $0.time }.max() ?? 0
+            // There is less time to wait if the limit is near.
+            let least = max(
+                (forecast?.seconds ?? .infinity < 10 * facts.patience ? 1 : 3) * facts.patience, 1.5 * earlier)
+            let window = [least, facts.windows[4]].first {
+                $0 <= backlogged && $0 >= least && ready.growth(over: $0) ?? 0 >= minGrowth
+            }
+            let lasts =
+                facts.isOpen(kind, queue.object)
+                && (ready.change(over: facts.windows[2]) > 0 || queue.reachedLimit != nil)
+            guard let window = window ?? (lasts ? facts.windows[2] : nil) else { return nil }
+            let out =
+                queue.isCounted ? queue.history.map(\.firstDeliveries).rate(over: window) : queue.linkRate(over: window)
+            // Consumers that do nothing at all are another problem.
+            guard out.map({ $0 > 0 && queue.isTaking(within: facts.windows[2]) }) ?? queue.hasConsumers else {
+                return nil
+            }
+            // A client that has just woken up has had no time for the backlog.
+            guard lasts || queue.consumedFor >= (out == nil ? window : 2 * facts.lag) else { return nil }
+            return Self(
+                ready: queue.latest.ready, growthPerSecond: max(0, ready.rate(over: window)), outPerSecond: out,
+                consumers: queue.record.consumerCount ?? 0, starved: queue.starved, forecast: forecast
+            ).finding(.warning, queue.object, lasted: backlogged, chart: (.ready, ready))
+        }
+    }
+
+    var summary: String {
+        if let starved {
+            return "messages of a higher priority keep its consumers busy: \(starved.grouped) others never get a turn"
+        }
+        let rates = outPerSecond.map { " (\(Figures.rate($0)) of \(($0 + growthPerSecond).perSecond))" } ?? ""
+        return "consumers are slower than publishers\(rates): \(ready.grouped) ready, +\(growthPerSecond.perSecond)"
+    }
+
+    var size: Double { growthPerSecond }
+
+    var evidence: [String] {
+        let who =
+            consumers == 0
+            ? "Clients that poll take" : consumers == 1 ? "Its consumer takes" : "Its \(consumers) consumers take"
+        return ["The backlog has grown throughout, by \(growthPerSecond.perSecond)."]
+            + [
+                outPerSecond.map { "\(who) \($0.perSecond)." }
+                    ?? "The broker does not count the deliveries to its consumers."
+            ]
+    }
+
+    var outlook: String? {
+        forecast?.sentence
+            ?? outPerSecond.map {
+                "A new message already waits about \((Double(ready) / $0).asAge), and that time keeps growing."
+            }
+    }
+
+    var remedies: [Remedy] {
+        if starved != nil {
+            return [Remedy("Give the work of the high priority a queue of its own, or add consumers.")]
+        }
+        guard let out = outPerSecond, consumers > 0 else { return [Remedy("Add consumers, or make them faster.")] }
+        let needed = min(1e6, Double(consumers) * (out + growthPerSecond) / out).rounded(.down) + 1
+        return [
+            Remedy(
+                "Run at least \(Int(needed).grouped) consumers instead of \(consumers.grouped), or make them faster.")
+        ]
+    }
+}
+
+extension QueueFacts {
+    fileprivate var starved: Int? {
+        let lower = record.outranked
+        let waited = min(lower.notFallenFor, lower.duration { $0 > 0 })
+        return waited >= max(facts.lag, min(lower.span, facts.patience)) ? lower.last : nil
+    }
+
+    fileprivate func isTaking(within seconds: Seconds) -> Bool { !isCounted || delivered.change(over: seconds) > 0 }
+
+    /// The deliveries per second to its consumers, if these are all AMQP 1.0 links.
+    fileprivate func linkRate(over window: Seconds) -> Double? {
+        guard let links = facts.consumingLinks[id], links.count == record.consumerCount,
+            links.allSatisfy({ $0.history.span >= facts.lag })
+        else { return nil }
+        return links.reduce(0) { $0 + $1.history.map(\.deliveryCount).rate(over: window) }
+    }
+}

@@ -1,0 +1,323 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+
+/// Decides which node to ask what, and when. A pure state machine beside the ``Poller``, whose limits do not count here.
+///
+/// - Every node gets a heartbeat each second: at its own URL, or else at the address that its listener gives.
+/// - In calm, one node a second is asked for the members of one quorum queue. Without such a queue, each node is asked for
+///   its list of nodes every 5 s.
+/// - After a change, or while an answer is late, every node is asked for both, and Raft's terms show the elections.
+/// - One question of each kind to each node is in flight at most. Where it is not known who answers, a late question may
+///   have gone to the silent node itself, so others follow.
+struct NodeWatch: Sendable {
+    /// One question, to the endpoint with this index.
+    struct Question: Hashable, Sendable {
+        enum Kind: Hashable, Sendable {
+            /// Which node is behind the endpoint.
+            case site
+            case heartbeat(neighbour: String?)
+            /// What the broker is, for a console that has had no overview yet.
+            case identity
+            /// The members of `queue`, or else of any quorum queue.
+            case members
+            /// The list of nodes without its statistics.
+            case nodes
+            case terms(node: String)
+            case depths
+        }
+
+        let kind: Kind
+        let endpoint: Int
+        /// Above 0 for a question beside a late one of the same kind.
+        var extra = 0
+        var queue: QueueID?
+        var nodes: [String] = []
+    }
+
+    enum Answer: Sendable {
+        case site(node: String?, neighbours: [String])
+        case heartbeat(Heartbeat)
+        case members([ReplicaStatus])
+        case terms([QueueID: Int])
+        case depths([QueueCounts.Entry])
+        case identity(EndpointCapabilities)
+        case nodes([NodeInfo])
+        /// The endpoint gave no answer, or with nil has none of this kind.
+        case failed(EndpointError?)
+    }
+
+    /// What the plan depends on.
+    struct Situation {
+        var cluster: Cluster
+        /// When an answer or a state last changed.
+        var changedAt: Duration?
+        /// The quorum queues whose members can be asked for, and those of them that wait for a leader.
+        var queues: [QueueID]
+        var leaderless: [QueueID]
+        /// The endpoint that the poller uses.
+        var endpoint: Int
+        /// Whether the poller waits for an answer that is usually quick.
+        var isListLate = false
+        /// Whether no overview has come yet.
+        var isFirstLook = false
+        var needsIdentity = false
+    }
+
+    private struct Lane: Hashable, Sendable {
+        let kind: Question.Kind
+        let endpoint: Int
+        let extra: Int
+
+        init(_ question: Question) { (kind, endpoint, extra) = (question.kind, question.endpoint, question.extra) }
+    }
+
+    private struct Slot: Sendable {
+        var askedAt: Duration?
+        var isOpen = false
+        var notBefore = Duration.zero
+    }
+
+    private struct Site: Sendable {
+        var node: String?
+        var neighbours: [String] = []
+        /// Whether several nodes answer there, as behind a load balancer.
+        var isShared = false
+        /// How many answers in a row have named that node.
+        var answers = 0
+    }
+
+    private static let interval = Duration.seconds(1)
+    /// The interval while an election is awaited, and for heartbeats in the first seconds after a change.
+    private static let shortInterval = Duration.milliseconds(200)
+    /// An answer about members that takes longer probably waits for a silent one.
+    private static let lateAfter = Duration.milliseconds(500)
+    /// How long every node is asked after a change.
+    private static let alertTime = Duration.seconds(20)
+    /// The pause after a question that a node cannot answer, and between two questions for the node behind a URL.
+    private static let longPause = Duration.seconds(60)
+
+    private static let maxExtra = 7
+    /// A single address may be that of a load balancer, until so many answers in a row have named one node.
+    private static let trustAfter = 6
+
+    private var sites: [Site]
+    private var slots: [Lane: Slot] = [:]
+    /// The neighbours that have answered once. Until then a firewall may be in between, and a failure means nothing.
+    private var reached: Set<String> = []
+    private var queuesAskedAt: [QueueID: Duration] = [:]
+    private var membersAskedAt: Duration?
+    /// False while the broker fails to report members. RabbitMQ 3.13.7 and 4.2.5 do while the node of a member is away.
+    private(set) var getsMembers = true
+
+    init(endpoints: Int) { sites = [Site](repeating: Site(), count: endpoints) }
+
+    /// The node behind an endpoint; nil if that is not known.
+    func node(at endpoint: Int) -> String? {
+        let site = sites[endpoint]
+        return site.isShared || sites.count == 1 && site.answers < Self.trustAfter ? nil : site.node
+    }
+
+    /// The node that a heartbeat has gone to, empty if that is not known; nil if its answer means nothing.
+    func node(of heartbeat: Question) -> String? {
+        guard case .heartbeat(let neighbour?) = heartbeat.kind else { return node(at: heartbeat.endpoint) ?? "" }
+        return reached.contains(neighbour) ? neighbour : nil
+    }
+
+    /// Notes the node that has answered at an endpoint. Returns the node that was wrongly taken for its only one.
+    mutating func identify(_ node: String?, at endpoint: Int) -> String? {
+        let known = self.node(at: endpoint)
+        if sites[endpoint].node != nil, sites[endpoint].node != node { sites[endpoint].isShared = true }
+        sites[endpoint].node = node
+        sites[endpoint].answers += 1
+        return sites[endpoint].isShared ? known : nil
+    }
+
+    /// The endpoint that the poller should use; nil to stay.
+    func betterEndpoint(than current: Int, _ cluster: Cluster) -> Int? {
+        guard let state = node(at: current).flatMap({ cluster[$0]?.state }), state != .running else { return nil }
+        return sites.indices.first { index in
+            node(at: index).map { cluster[$0]?.state == .running && cluster.contacts[$0]?.heartbeat == .answers }
+                == true
+        }
+    }
+
+    /// A question has its answer. Returns when it was asked.
+    mutating func finish(_ question: Question, _ answer: Answer, at now: Duration) -> Duration {
+        var slot = slots[Lane(question)] ?? Slot()
+        let askedAt = slot.askedAt ?? now
+        slot.isOpen = false
+        switch (question.kind, answer) {
+        case (_, .site(_, let neighbours)): sites[question.endpoint].neighbours = neighbours
+        case (.heartbeat(let neighbour?), .heartbeat(let heartbeat)):
+            if heartbeat == .answers { reached.insert(neighbour) }
+            if !reached.contains(neighbour) { slot.notBefore = now + Self.longPause }
+        // With many quorum queues the metrics cost the broker much.
+        case (_, .terms), (_, .depths): slot.notBefore = askedAt + (now - askedAt) * 5
+        case (_, .members): getsMembers = true
+        // Each such answer writes a crash report to the broker's log.
+        case (.members, .failed(.server(500, _)?)): (getsMembers, slot.notBefore) = (false, now + .seconds(3))
+        case (.members, .failed(nil)), (.nodes, .failed(.notFound?)): slot.notBefore = now + .seconds(5)
+        case (.terms, .failed): slot.notBefore = now + Self.alertTime
+        case (_, .failed(.unauthorized?)), (_, .failed(.forbidden?)), (_, .failed(.throttled?)):
+            slot.notBefore = now + PollingLimits.refusedRetry
+        default: break
+        }
+        slots[Lane(question)] = slot
+        return askedAt
+    }
+
+    /// The questions that are due, and when to plan again.
+    mutating func plan(_ situation: Situation, at now: Duration) -> (questions: [Question], wake: Duration) {
+        var plan = Plan(now: now, wake: now + Self.interval)
+        let cluster = situation.cluster
+        let sinceChange = situation.changedAt.map { now - $0 } ?? Self.longPause
+        let pace = sinceChange < .milliseconds(1_500) ? Self.shortInterval : Self.interval
+        for question in heartbeats { ask(question, every: pace, &plan) }
+        let open = sites.indices.filter { index in
+            node(at: index).flatMap { cluster.contacts[$0]?.heartbeat } ?? .answers == .answers
+        }
+        for index in open {
+            if situation.needsIdentity {
+                askBesideLate(Question(kind: .identity, endpoint: index), every: Self.interval, &plan)
+            }
+            guard !cluster.hasHangingLists, !cluster.nodes.isEmpty else { continue }
+            let site = sites[index]
+            let isKnown = site.isShared || node(at: index) != nil
+            let interval = isKnown ? Self.longPause : site.node == nil ? .seconds(5) : Self.shortInterval
+            ask(Question(kind: .site, endpoint: index), every: interval, &plan)
+        }
+        let waiting = slots.filter { [.members, .nodes].contains($0.key.kind) && $0.value.isOpen }.compactMap(
+            \.value.askedAt)
+        let lateAt = waiting.min().map { $0 + Self.lateAfter }
+        if let lateAt, lateAt > now { plan.wake = min(plan.wake, lateAt) }
+        let isLate = situation.isListLate || lateAt.map { $0 <= now } == true
+        let isAlert =
+            isLate || sinceChange < Self.alertTime || cluster.hasHangingLists || cluster.isDivided
+            || !cluster.cutLinks.isEmpty
+        let isElecting = sinceChange < Self.alertTime && !situation.leaderless.isEmpty && getsMembers
+        let hasMembers = !situation.queues.isEmpty && getsMembers
+        for index in open.sorted(by: { askedAt(.members, $0) < askedAt(.members, $1) }) {
+            let calm: Duration = hasMembers ? .seconds(30) : .seconds(5)
+            askBesideLate(Question(kind: .nodes, endpoint: index), every: isAlert ? pace : calm, &plan)
+            if let last = membersAskedAt, !isAlert, now < last + Self.interval {
+                plan.wake = min(plan.wake, last + Self.interval)
+                continue
+            }
+            let queue = nextQueue(situation, isElecting: isElecting)
+            guard queue != nil || situation.isFirstLook,
+                askBesideLate(
+                    Question(kind: .members, endpoint: index, queue: queue),
+                    every: isElecting ? Self.shortInterval : pace,
+                    &plan)
+            else { continue }
+            membersAskedAt = now
+            if let queue { queuesAskedAt[queue] = now }
+        }
+        queuesAskedAt = queuesAskedAt.filter { situation.queues.contains($0.key) }
+        let running = cluster.nodes.filter { $0.state == .running }.map(\.name)
+        if !situation.queues.isEmpty, isElecting || (isLate && !cluster.hasHangingLists) {
+            // A majority elects, so one of any two nodes that run soon knows the new term.
+            for node in running.prefix(2) {
+                ask(Question(kind: .terms(node: node), endpoint: situation.endpoint), every: Self.shortInterval, &plan)
+            }
+        }
+        if cluster.hasHangingLists {
+            ask(
+                Question(kind: .depths, endpoint: situation.endpoint, nodes: running),
+                every: PollingLimits.minRemoteListInterval, &plan)
+        }
+        return (plan.questions, plan.wake)
+    }
+
+    private struct Plan {
+        let now: Duration
+        var wake: Duration
+        var questions: [Question] = []
+    }
+
+    /// Returns whether the question is asked now.
+    @discardableResult private mutating func ask(_ question: Question, every interval: Duration, _ plan: inout Plan)
+        -> Bool
+    {
+        let slot = slots[Lane(question)] ?? Slot()
+        let due = max(slot.askedAt.map { $0 + interval } ?? .zero, slot.notBefore)
+        if !slot.isOpen, due > plan.now { plan.wake = min(plan.wake, due) }
+        guard !slot.isOpen, due <= plan.now else { return false }
+        slots[Lane(question)] = Slot(askedAt: plan.now, isOpen: true)
+        plan.questions.append(question)
+        return true
+    }
+
+    /// Where it is not known who answers, a question is also asked while earlier ones wait.
+    @discardableResult
+    private mutating func askBesideLate(_ question: Question, every interval: Duration, _ plan: inout Plan) -> Bool {
+        guard node(at: question.endpoint) == nil else { return ask(question, every: interval, &plan) }
+        let lanes = (0...(sites.count == 1 ? Self.maxExtra : 1)).map { extra in
+            var lane = question
+            lane.extra = extra
+            return (question: lane, slot: slots[Lane(lane)] ?? Slot())
+        }
+        // The first ones follow quickly, because three answers are needed to name a node.
+        let waiting = lanes.count(where: \.slot.isOpen)
+        let pause = waiting == 0 ? interval : waiting < 4 ? Self.lateAfter : Self.interval
+        let due = lanes.map { max($0.slot.askedAt.map { $0 + pause } ?? .zero, $0.slot.notBefore) }.max() ?? .zero
+        guard let free = lanes.first(where: { !$0.slot.isOpen }) else { return false }
+        if due > plan.now { plan.wake = min(plan.wake, due) }
+        return due <= plan.now && ask(free.question, every: .zero, &plan)
+    }
+
+    /// One heartbeat for each node that has an address, and for each address whose node is not known.
+    private var heartbeats: [Question] {
+        var known: Set<String> = []
+        let own = sites.indices.filter { node(at: $0).map { known.insert($0).inserted } != false }
+        return own.map { Question(kind: .heartbeat(neighbour: nil), endpoint: $0) }
+            + sites.indices.flatMap { index in
+                sites[index].neighbours.filter { known.insert($0).inserted }
+                    .map { Question(kind: .heartbeat(neighbour: $0), endpoint: index) }
+            }
+    }
+
+    private func askedAt(_ kind: Question.Kind, _ endpoint: Int) -> Duration {
+        slots[Lane(Question(kind: kind, endpoint: endpoint))]?.askedAt ?? .seconds(-1)
+    }
+
+    /// The queue that has waited longest, during an election among those without a leader.
+    private func nextQueue(_ situation: Situation, isElecting: Bool) -> QueueID? {
+        (isElecting ? situation.leaderless : situation.queues).min {
+            queuesAskedAt[$0] ?? .seconds(-1) < queuesAskedAt[$1] ?? .seconds(-1)
+        }
+    }
+}
+
+extension NodeWatch.Question {
+    /// Sends the question.
+    func ask(_ source: any Inspecting) async -> NodeWatch.Answer {
+        guard let endpoint = source as? any NodeAsking else { return .failed(nil) }
+        do throws(EndpointError) {
+            switch kind {
+            case .site: return .site(node: try await source.overview().node, neighbours: endpoint.neighbours)
+            case .heartbeat(let neighbour): return .heartbeat(await endpoint.heartbeat(of: neighbour))
+            case .identity: return .identity(try await endpoint.identity())
+            case .nodes: return .nodes(try await endpoint.bareNodes())
+            case .members:
+                if let queue { return .members(try await endpoint.members(of: queue)) }
+                // Prometheus also names the queues of vhosts that are closed to the user, so one of each is tried.
+                var vhosts: Set<ExactName> = []
+                for queue in await endpoint.quorumQueues().filter({ vhosts.insert($0.vhost.exact).inserted }).prefix(5)
+                {
+                    do throws(EndpointError) {
+                        let members = try await endpoint.members(of: queue)
+                        if members.count > 1 { return .members(members) }
+                    } catch let error where !error.isUnanswered {
+                        continue
+                    }
+                }
+                return .failed(nil)
+            case .terms(let node): return await endpoint.terms(on: node).map { .terms($0) } ?? .failed(nil)
+            case .depths: return await endpoint.depths(on: nodes).map { .depths($0) } ?? .failed(nil)
+            }
+        } catch {
+            return .failed(error)
+        }
+    }
+}

@@ -1,0 +1,218 @@
+import WarrenManagementModel
+import WarrenPattern
+
+/// The list of queues of a broker that has many: sorts and filters the counts of all queues, makes a page of them,
+/// and chooses the rows to read in full.
+///
+/// Rows are read in rounds, one for each refresh, and only those on the screen.
+struct CountedList: Sendable {
+    private struct Details {
+        var queue: QueueInfo
+        var readAt: Duration
+    }
+
+    /// Nil before the first counts.
+    private(set) var counted: CountedQueues?
+    private var countedAt: Duration = .zero
+    /// The places of the entries that pass the last filter; nil after the entries have changed.
+    private var passing: [Int]?
+    private var page = Page<QueueCounts.Entry>(whole: [])
+    private var details: [QueueID: Details] = [:]
+    /// The rows on the screen that are not on the page, such as the overview's busiest queues.
+    private var offPage: Set<QueueID> = []
+    /// The rows that were requested in this round; nil while none was.
+    private var asked: Set<QueueID>?
+
+    /// The time between two requests for the counts, by what the last one has cost the broker.
+    var interval: Duration {
+        guard let counts = counted?.counts else { return .zero }
+        if isFromPrometheus { return counts.replyTime * PollingLimits.metricsReplyShare }
+        return max(PollingLimits.minListedCountsInterval, counts.replyTime * PollingLimits.listedCountsReplyShare)
+    }
+
+    var isFromPrometheus: Bool { if case .prometheus? = counted?.counts.source { true } else { false } }
+
+    /// Stores new counts. ``arrange(_:_:)`` must follow.
+    mutating func store(_ counts: CountedQueues, at now: Duration) {
+        (counted, countedAt, passing) = (counts, now, nil)
+    }
+
+    /// Returns the places of the entries that pass a filter, and adds up their messages.
+    private mutating func apply(_ filter: QueueFilter?, to entries: [QueueCounts.Entry]) -> [Int] {
+        if let passing, counted?.filter === filter?.text ?? "" { return passing }
+        var (places, budget) = (Array(entries.indices), Pattern.Budget())
+        counted?.filter = filter?.text ?? ""
+        counted?.filterError = nil
+        if let filter {
+            var queue = QueueInfo(vhost: "", name: "")
+            do {
+                places = try places.filter {
+                    queue.become(entries[$0])
+                    return try filter.passes(queue, &budget)
+                }
+            } catch {
+                // A filter with an error hides no queue.
+                counted?.filterError = "\(error)"
+            }
+        }
+        counted?.ready = places.reduce(0) { $0 + (entries[$1].ready ?? 0) }
+        counted?.unacknowledged = places.reduce(0) { $0 + (entries[$1].unacknowledged ?? 0) }
+        passing = places
+        return places
+    }
+
+    /// Chooses the page. O(n) in the number of queues for the first pages, O(n log n) for the last.
+    /// Like RabbitMQ's, a page past the end is the first.
+    mutating func arrange(_ request: QueuePageRequest, _ filter: QueueFilter?) {
+        guard let entries = counted?.counts.entries else { return }
+        var places = apply(filter, to: entries)
+        let count = places.count
+        let number = request.page - 1 <= (count - 1) / request.pageSize ? request.page : 1
+        let wanted = Page<Int>.range(of: number, pageSize: request.pageSize, among: count)
+        // The order of `QueueSortKey`, at a tenth of its cost: the entries are sorted by their ids.
+        @inline(__always) func sort(by value: (_ place: Int) -> (some Comparable)?) {
+            let isDescending = request.descending
+            places = places.least(wanted.upperBound, key: value) {
+                QueueSortKey.isBefore($0, $1, isDescending) == true
+            }
+        }
+        switch request.sort {
+        case .messages: sort { entries[$0].messages }
+        case .messagesReady: sort { entries[$0].ready }
+        case .messagesUnacknowledged: sort { entries[$0].unacknowledged }
+        case .consumers: sort { entries[$0].consumers }
+        case .type: sort { entries[$0].type }
+        case .node: sort { entries[$0].node }
+        case .vhost: sort { entries[$0].id.vhost }
+        default:
+            guard entries.first?.id.vhost !== entries.last?.id.vhost else {
+                if request.descending { places.reverse() }
+                break
+            }
+            sort { entries[$0].id.name }
+        }
+        page = Page(
+            items: places[wanted].map { entries[$0] }, page: number, pageSize: request.pageSize,
+            filteredCount: count, totalCount: entries.count)
+    }
+
+    /// The page with the newest figures of each row, and how it was made.
+    func listed(_ request: QueuePageRequest) -> (page: Page<QueueInfo>, counted: CountedQueues)? {
+        guard var counted else { return nil }
+        var rows = page.items.map { entry in
+            details[entry.id].map { joined($0, entry) } ?? QueueInfo(entry)
+        }
+        // A row may have newer counts than those by which the page was chosen.
+        if let sort = request.sort { rows = rows.sorted(by: sort, descending: request.descending) }
+        for entry in page.items { counted.readAt[entry.id] = details[entry.id]?.readAt }
+        counted.offPage = offPage.sorted().compactMap { counted.readAt[$0] == nil ? details[$0]?.queue : nil }
+        return (page.replacingItems(by: rows), counted)
+    }
+
+    /// The counts of RabbitMQ's management API are 3 to 10 s behind, those of Prometheus at most 5 s. So these are
+    /// taken even if they came earlier.
+    private func joined(_ details: Details, _ entry: QueueCounts.Entry) -> QueueInfo {
+        let isNewer =
+            switch counted?.counts.source {
+            case .prometheus(let nodes)?: counted?.counts.missing.isEmpty == true || nodes.contains { $0 == entry.node }
+            default: countedAt > details.readAt
+            }
+        var queue = details.queue
+        if isNewer, entry.ready != nil { queue.setCounts(from: entry) }
+        return queue
+    }
+
+    // MARK: Rows
+
+    /// Begins a round: all rows on the screen are due again.
+    mutating func beginRound(at now: Duration) {
+        asked = nil
+        // order-free: a filter.
+        details = details.filter { now - $0.value.readAt < PollingLimits.detailsLifetime }
+    }
+
+    /// The rows to read now, the most urgent first. They are not due again in this round.
+    mutating func dueRows(onScreen: [QueueID], isPaused: Bool) -> [QueueID] {
+        offPage = Set(onScreen).subtracting(page.items.lazy.map(\.id))
+        let due = oldestFirst(onScreen.filter { asked?.contains($0) != true && !(isPaused && details[$0] != nil) })
+        asked = (asked ?? []).union(due)
+        return due
+    }
+
+    private func oldestFirst(_ ids: [QueueID]) -> [QueueID] {
+        let times = ids.map { details[$0]?.readAt ?? .seconds(-1) }
+        return ids.indices.sorted { (times[$0], $0) < (times[$1], $1) }.map { ids[$0] }
+    }
+
+    /// Stores rows that were read, adds them to the history, and returns them as they are listed.
+    mutating func store(_ rows: RowsRead, history: inout History, at now: Duration) -> [QueueInfo] {
+        asked?.subtract(rows.unread)
+        for id in rows.gone { details[id] = nil }
+        if !rows.gone.isEmpty {
+            counted?.counts.entries.removeAll { rows.gone.contains($0.id) }
+            passing = nil
+        }
+        let entries = Dictionary(page.items.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
+        // While refreshing is paused no round begins, and the user may still move through all pages.
+        // order-free: a filter.
+        if details.count > PollingLimits.maxDetails { details = details.filter { entries[$0.key] != nil } }
+        let joined = rows.queues.compactMap { queue -> QueueInfo? in
+            guard let entry = entries[queue.id] else { return offPage.contains(queue.id) ? queue : nil }
+            return self.joined(Details(queue: queue, readAt: now), entry)
+        }
+        let queues = history.record(joined, at: now)
+        for queue in queues { details[queue.id] = Details(queue: queue, readAt: now) }
+        return queues
+    }
+}
+
+extension [Int] {
+    /// The first elements of a stable sort by their keys. It reads each key once, and keeps only a few times `count` keys.
+    /// Inlined, because calling the two closures for each element took most of its time.
+    @inline(__always)
+    fileprivate func least<Key>(_ count: Int, key: (Int) -> Key, by isBefore: (Key, Key) -> Bool) -> [Int] {
+        var best: [(key: Key, element: Int)] = []
+        var limit: Key?
+        for (place, element) in enumerated() {
+            let key = key(element)
+            if limit.map({ isBefore(key, $0) }) ?? true { best.append((key, element)) }
+            guard best.count >= 3 * count || place == endIndex - 1 else { continue }
+            best.sort { isBefore($0.key, $1.key) }
+            best.removeLast(Swift.max(0, best.count - count))
+            limit = best.last?.key
+        }
+        return best.map(\.element)
+    }
+}
+
+/// The answer to a request for several queues, each by itself.
+struct RowsRead: Sendable {
+    var queues: [QueueInfo] = []
+    /// Those that do not exist any more, or not for this user.
+    var gone: Set<QueueID> = []
+    /// Those that were not requested, because the others took too long.
+    var unread: [QueueID] = []
+
+    /// Requests the queues one after the other, so that the other resources keep a connection.
+    static func ask(_ endpoint: any Inspecting, for ids: [QueueID]) async throws(EndpointError) -> RowsRead {
+        var rows = RowsRead()
+        let deadline = ContinuousClock.now + PollingLimits.maxRowsTime
+        for id in ids {
+            guard ContinuousClock.now < deadline else {
+                rows.unread.append(id)
+                continue
+            }
+            do throws(EndpointError) {
+                rows.queues.append(try await endpoint.queue(vhost: id.vhost, name: id.name))
+            } catch {
+                switch error {
+                case .notFound, .forbidden: rows.gone.insert(id)
+                // The row keeps its counts and shows no other figures. One such queue must not cost all rows theirs.
+                case .server(500, _), .malformed, .refused: break
+                default: throw error
+                }
+            }
+        }
+        return rows
+    }
+}

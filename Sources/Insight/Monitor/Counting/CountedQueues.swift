@@ -1,0 +1,67 @@
+package import WarrenManagementModel
+
+/// How a page of queues was made from the counts of all queues, on a broker with many of them.
+///
+/// Every row of such a page has its counts, from the time of ``MonitorState/queues``. Its other figures, such as state
+/// and rates, are there once the row has been read by itself.
+package struct CountedQueues: Sendable {
+    /// The counts of all queues, sorted by their ids. A state that is kept for looking back has no entries.
+    package var counts: QueueCounts
+    /// The text of the filter that was applied to all queues; empty for none.
+    package var filter = ""
+    /// Why the filter gave no answer, so that all queues have passed.
+    package var filterError: String?
+    /// Messages ready in all queues that pass the filter.
+    package var ready = 0
+    /// Messages unacknowledged in them.
+    package var unacknowledged = 0
+    /// When each row was last read by itself, in the monitor's time.
+    package var readAt: [QueueID: Duration] = [:]
+    /// The queues that were read in full although they are not on the page, because the screen shows them.
+    package var offPage: [QueueInfo] = []
+    /// Whether the counts have the types of the queues; RabbitMQ 3 leaves them out of its metrics.
+    var hasTypes = true
+
+    /// The counts of all queues, before a page is made of them.
+    package init(_ counts: QueueCounts) {
+        self.counts = counts
+        self.counts.entries.sort { $0.id < $1.id }
+        hasTypes = counts.entries.isEmpty || counts.entries.contains { $0.type != nil }
+    }
+
+    /// Whether the counts are enough to apply a filter.
+    package func canApply(_ filter: QueueFilter) -> Bool { filter.canJudge(.counted(hasType: hasTypes)) }
+}
+
+extension QueueCounts.Entry {
+    /// With the messages that a quorum queue holds back, which a purge deletes too.
+    var messages: Int? { ready.flatMap { ready in unacknowledged.map { max(ready + $0, total ?? 0) } } }
+}
+
+extension QueueInfo {
+    /// A queue of which only the counts are known.
+    package init(_ entry: QueueCounts.Entry) {
+        self.init(vhost: entry.id.vhost, name: entry.id.name)
+        become(entry)
+    }
+
+    /// Turns such a queue into another one, without allocating.
+    mutating func become(_ entry: QueueCounts.Entry) {
+        (self.vhost, self.name) = (entry.id.vhost, entry.id.name)
+        (self.type, self.node, self.consumers) = (entry.type, entry.node, nil)
+        setCounts(from: entry)
+    }
+
+    mutating func setCounts(from entry: QueueCounts.Entry) {
+        (self.messagesReady, self.messagesUnacknowledged) = (entry.ready, entry.unacknowledged)
+        (self.messages, self.consumers) = (entry.messages, entry.consumers ?? self.consumers)
+    }
+
+    /// A queue with every figure that the counts have, to find out what can be sorted and filtered by them.
+    static func counted(hasType: Bool) -> QueueInfo {
+        QueueInfo(
+            QueueCounts.Entry(
+                QueueID(vhost: "", name: ""), type: hasType ? "" : nil, node: "", ready: 0, unacknowledged: 0,
+                consumers: 0))
+    }
+}

@@ -1,0 +1,73 @@
+package import WarrenDiagnosis
+package import WarrenManagementModel
+
+/// The newest loss as data for other programs: each watched queue with its outage, and what is still safe.
+package struct FailoverReport: Hashable, Sendable, Codable {
+    /// A watched queue.
+    package struct Queue: Hashable, Sendable, Codable {
+        package var vhost: String
+        package var name: String
+        /// "classic", "quorum" or "mirrored".
+        package var type: String
+        /// The leader's node; nil while the queue has no leader and serves no clients.
+        package var leader: String?
+        /// The shortest time that the queue can have been without a leader, milliseconds. Nil if its confirms are
+        /// measured, which are more exact, or if the queue did not lose its leader.
+        package var leaderlessLeast: Double?
+        /// The longest time that the queue can have been without a leader, milliseconds. Nil also while the queue has no
+        /// leader.
+        package var leaderlessMost: Double?
+        /// How long the queue confirmed nothing, milliseconds; nil if no outage is known.
+        package var outageMilliseconds: Double?
+        /// "ended", "lasting", "none", "idle" or "not_measured".
+        package var outage: String
+
+        enum CodingKeys: String, CodingKey {
+            case vhost, name, type, leader, outage
+            case outageMilliseconds = "outage_ms"
+            case leaderlessLeast = "leaderless_ms_least"
+            case leaderlessMost = "leaderless_ms_most"
+        }
+    }
+
+    /// The nodes that do not serve clients now, including nodes that were down before the first poll.
+    package var down: [String]
+    /// The event that began the newest loss; nil if none was recorded. The first poll cannot show a loss, only the
+    /// nodes that are ``down``.
+    package var loss: ClusterTimeline.Event?
+    /// The precision of the times, milliseconds.
+    package var precisionMilliseconds: Double
+    /// The watched queues.
+    package var queues: [Queue]
+    /// What is still safe, in words.
+    package var stillSafe: String
+
+    enum CodingKeys: String, CodingKey {
+        case down, loss, queues
+        case precisionMilliseconds = "precision_ms"
+        case stillSafe = "still_safe"
+    }
+
+    /// Creates a report of the newest loss in a recording.
+    package init(_ recording: ClusterLog) {
+        let timeline = FailoverTimeline(recording, width: 1)
+        loss = timeline.loss?.cause
+        down = recording.nodes.filter(\.isAway).map(\.name)
+        precisionMilliseconds = recording.precision
+        queues = timeline.queues.map { line in
+            let word =
+                switch line.outage {
+                case .ended: "ended"
+                case .lasting: "lasting"
+                case .none: "none"
+                case .idle: "idle"
+                case .notMeasured: "not_measured"
+                }
+            return Queue(
+                vhost: line.id.vhost, name: line.id.name, type: line.type, leader: line.leader,
+                leaderlessLeast: line.leaderlessTime?.least, leaderlessMost: line.leaderlessTime?.most,
+                outageMilliseconds: line.outage.milliseconds, outage: word)
+        }
+        stillSafe = StillSafe(recording).sentence
+    }
+}

@@ -1,0 +1,211 @@
+package import WarrenDiagnosis
+package import WarrenManagementModel
+
+/// The timeline of a loss for the screen: the state of each node, the confirms and the outage of each watched queue,
+/// and the events. Computed from a recording alone, without requests.
+///
+/// ```swift
+/// let timeline = FailoverTimeline(recording, width: 43)
+/// for line in timeline.queues { print(line.id.name, line.outage) }
+/// ```
+package struct FailoverTimeline: Hashable, Sendable {
+    /// A watched queue.
+    package struct QueueLine: Hashable, Sendable {
+        /// The queue's vhost and name.
+        package var id: QueueID
+        /// "classic", "quorum" or "mirrored".
+        package var type: String
+        /// The leader's node; nil while the queue has no leader.
+        package var leader: String?
+        /// Whether the queue has no leader because too few of its members are up.
+        package var isInMinority: Bool
+        /// Whether it may have a leader although none is known.
+        package var isLeaderUnknown = false
+        /// Confirms in each cell; nil if nothing was recorded.
+        package var confirms: [Int?]
+        /// How long the queue confirmed nothing.
+        package var outage: Outage
+        /// The cells in which nothing was confirmed because of the loss.
+        package var gap: Range<Int>?
+        /// For each cell, whether the queue had no leader; nil if that is unknown, and for a cell in the future.
+        package var leaderless: [Bool?]
+        /// How long the queue had no leader after the loss, as far as polls show; nil if its confirms are measured,
+        /// which are more exact.
+        package var leaderlessTime: Span?
+        /// Whether the queue is down, or was down after the loss: no member could take over.
+        package var wasDown = false
+        /// For how long; nil if the queue was not down, or if no event tells since when.
+        package var downTime: Span?
+
+        /// Whether the queue's confirms are measured.
+        package var isMeasured: Bool { outage != .notMeasured || confirms.contains { $0 != nil } }
+    }
+
+    /// A duration of which only the bounds are known, milliseconds.
+    package struct Span: Hashable, Sendable {
+        /// The lower bound.
+        package var least: Double
+        /// The upper bound; nil unless both ends were seen.
+        package var most: Double?
+    }
+
+    /// An event as text.
+    package struct EventLine: Hashable, Sendable {
+        /// Time relative to the loss, or to now if there is no loss, milliseconds.
+        package var offset: Double
+        /// The node or queue that the event is about.
+        package var subject: String
+        /// What happened to the subject.
+        package var text: String
+        /// The event itself.
+        package var event: ClusterTimeline.Event
+    }
+
+    /// The time range that is shown.
+    package var window: FailoverWindow
+    /// The chosen loss, or the newest one; nil if there was none.
+    package var loss: Loss?
+    /// Whether the window ends now, instead of showing the time around the loss.
+    package var isLive: Bool
+    /// One lane for each node.
+    package var lanes: [NodeLane]
+    /// The queue whose leader and followers the lanes show.
+    package var focus: QueueID?
+    /// The watched queues.
+    package var queues: [QueueLine]
+    /// The events. Around a loss from shortly before the loss on, oldest first; in a live window newest first, because the
+    /// reader looks for the newest.
+    package var events: [EventLine]
+    /// The counts of Warren's own clients; nil if none run.
+    package var clients: ClusterTimeline.Clients?
+    /// Wall-clock time of the loss, or of now if there is no loss; seconds since 1970.
+    package var wallClock: Double
+    /// The time of the newest answer.
+    package var now: Double
+    /// The precision of the times, milliseconds.
+    package var precision: Double
+
+    /// Whether every watched queue confirms again.
+    package var hasRecovered: Bool { queues.allSatisfy(\.outage.isOver) }
+
+    /// Creates a timeline of `width` cells. `loss`: the loss to show, by default the newest. `isLive`: shows the last
+    /// seconds instead. `focus`: the queue that the lanes show, by default the replicated queue watched longest.
+    /// `shift`: moves the window later, or earlier if negative, milliseconds. `showsRepair`: the window takes in a
+    /// repair after the loss, or shows the repair alone if it came much later.
+    package init(
+        _ recording: ClusterLog, width: Int, loss chosen: Loss? = nil, isLive: Bool = false,
+        focus wanted: QueueID? = nil, shift: Double = 0, showsRepair: Bool = false
+    ) {
+        let losses = recording.losses
+        let loss = chosen ?? losses.last
+        let earlier = losses.last { $0.at < (loss?.at ?? .infinity) }
+        let outages = recording.queues.map { queue in
+            loss.map {
+                queue.outage(
+                    of: $0, now: recording.now, notBefore: earlier.map { $0.at + FailoverWindow.after } ?? -.infinity,
+                    isDemo: recording.clients != nil && !recording.isPolled)
+            } ?? .notMeasured
+        }
+        var window: FailoverWindow
+        if let loss, !isLive {
+            let longest = outages.compactMap { if case .ended(_, let to) = $0 { to - loss.at } else { nil } }.max()
+            var (origin, span) = (loss.at, longest ?? 300)
+            if showsRepair, let repair = recording.repair(after: loss) {
+                if repair.upperBound - loss.at > Loss.repairSpan { (origin, span) = (repair.lowerBound, 300) }
+                span = max(span, repair.upperBound - origin)
+            }
+            window = FailoverWindow(around: origin, outage: span, count: width, precision: recording.precision)
+        } else {
+            window = FailoverWindow(until: recording.now, count: width, precision: recording.precision)
+        }
+        window = window.moved(by: (shift / window.cell).rounded() * window.cell)
+        let focused = recording.queues.first { $0.id == wanted } ?? recording.defaultFocus
+        let history = LaneHistory(recording, queue: focused)
+        self.window = window
+        self.loss = loss
+        self.isLive = isLive || loss == nil
+        focus = focused?.id
+        clients = recording.clients
+        now = recording.now
+        precision = recording.precision
+        wallClock = recording.wallClock(at: loss?.at ?? recording.now)
+        lanes = recording.nodes.map { node in
+            NodeLane(
+                node: node.name, state: node.state,
+                phases: (0..<window.count).map { place in
+                    recording.moment(of: place, in: window, since: recording.knownSince())
+                        .flatMap { history.phase(of: node.name, at: $0) }
+                },
+                phase: history.phase(of: node.name, at: recording.now) ?? .other)
+        }
+        queues = zip(recording.queues, outages).map { queue, outage in
+            QueueLine(queue, outage: outage, window: window, loss: loss, recording)
+        }
+        let origin = loss?.at ?? window.origin
+        let first = loss.map { $0.at - FailoverWindow.before } ?? -.infinity
+        let lines = recording.events.filter { $0.at >= first }.map {
+            EventLine(offset: $0.at - origin, subject: $0.subject, text: $0.words, event: $0)
+        }
+        events = self.isLive ? lines.reversed() : lines
+    }
+}
+
+extension FailoverTimeline.QueueLine {
+    fileprivate init(
+        _ queue: ClusterLog.Queue, outage: Outage, window: FailoverWindow, loss: Loss?,
+        _ recording: ClusterLog
+    ) {
+        let now = recording.now
+        id = queue.id
+        type = queue.type
+        (leader, isInMinority) = (queue.leader, queue.isInMinority)
+        let spans = recording.periods(of: queue)
+        var outage = outage
+        // Between slow publishes a short election makes no pause, but the broker's own events have timed it.
+        if outage == .none, !recording.isPolled, let loss,
+            let found = spans.first(where: {
+                $0.from >= loss.earliest && $0.from < loss.at + FailoverWindow.after
+            })?.end
+        {
+            outage = .ended(from: loss.at, to: found.at)
+        }
+        self.outage = outage
+        confirms = (0..<window.count).map { place in
+            let time = window.time(of: place)
+            return time >= now ? nil : queue.track?.sum(from: time, to: time + window.cell)
+        }
+        gap = outage.gap.flatMap { gap in
+            // The last confirm before the gap and the first one after it fall into cells that do not belong to the gap.
+            let first = Int(((gap.from - window.start) / window.cell).rounded(.down).clamped) + 1
+            let last = Int((((gap.to ?? now) - window.start) / window.cell).rounded(.down).clamped)
+            let shown = (max(0, first), min(window.count, gap.to == nil ? last + 1 : last))
+            return shown.0 < shown.1 ? shown.0..<shown.1 : nil
+        }
+        isLeaderUnknown = queue.isLeaderUnknown(at: now)
+        // The queue has no leader, and no event tells since when.
+        let isUnseen = queue.leader == nil && !isLeaderUnknown && spans.last.map { $0.end != nil } ?? true
+        let (known, gaps) = (recording.knownSince(queue) ?? -.infinity, recording.unobserved)
+        leaderless = (0..<window.count).map { place in
+            guard let time = recording.moment(of: place, in: window, since: recording.knownSince()) else { return nil }
+            let (from, to) = (window.time(of: place), window.time(of: place) + window.cell)
+            if gaps.contains(where: { $0.from <= time && time <= $0.until }) { return nil }
+            if let span = spans.last(where: { $0.begin.earliest < to && ($0.end?.at ?? now) > from }) {
+                // A few seconds between two looks are drawn as part of it.
+                return span.from - 3_000 < to && from < max(span.from, span.until) + 3_000 ? true : nil
+            }
+            guard time >= known else { return nil }
+            guard let seen = queue.leaders.last(where: { $0.from <= time }), seen.leader == nil else { return isUnseen }
+            if recording.isPolled { return isUnseen ? true : nil }
+            // An event tells of the new leader more exactly than the next answer does.
+            return isUnseen || !spans.contains { $0.end.map { seen.from < $0.at && $0.at <= time } ?? false }
+        }
+        wasDown = recording.wasDown(queue, after: loss)
+        if wasDown { downTime = spans.last { $0.state == .down }.map(FailoverTimeline.Span.init) }
+        guard queue.track == nil, let loss else { return }
+        leaderlessTime = spans.last { $0.from >= loss.earliest }.map(FailoverTimeline.Span.init)
+    }
+}
+
+extension FailoverTimeline.Span {
+    fileprivate init(_ period: ClusterLog.Period) { (least, most) = (period.least, period.most) }
+}

@@ -1,0 +1,82 @@
+import WarrenDiagnosis
+
+/// The time range that a timeline shows, divided into cells.
+package struct FailoverWindow: Hashable, Sendable {
+    /// How much is shown before a loss, milliseconds.
+    package static let before = Loss.lead
+    /// How much is shown after the loss.
+    package static let after = Loss.reach
+    /// The possible widths of a cell, milliseconds.
+    static let zooms = [10.0, 20, 30, 50, 100, 200, 500, 1_000, 2_000, 5_000]
+    /// The part of the width before the loss.
+    private static let shareBefore = 0.3
+
+    /// Time of the beginning of the first cell.
+    package var start: Double
+    /// Width of a cell, milliseconds.
+    package var cell: Double
+    /// How many cells.
+    package var count: Int
+    /// The time labelled 0: the loss, or now.
+    package var origin: Double
+
+    /// The end of the last cell.
+    package var end: Double { start + Double(count) * cell }
+
+    /// The time of the beginning of a cell.
+    package func time(of place: Int) -> Double { start + Double(place) * cell }
+
+    /// The cell of a time; nil outside.
+    package func place(of time: Double) -> Int? {
+        guard time >= start, time < end else { return nil }
+        return Int((time - start) / cell)
+    }
+
+    /// A window around a loss that shows an outage of `outage` milliseconds and the time after it. Cells are not
+    /// narrower than `precision`, up to 1 s.
+    init(around loss: Double, outage: Double, count: Int, precision: Double) {
+        let count = max(1, count)
+        // Show three times the length of the outage, so that the recovery is visible, or 1.2 times if it is long.
+        let wanted = max(min(max(outage * 3, 300), Self.after), outage * 1.2)
+        func cellsBefore(_ cell: Double) -> Int {
+            max(1, min(Int(Self.before / cell), Int(Double(count) * Self.shareBefore)))
+        }
+        cell =
+            Self.zooms.first { $0 >= min(precision, 1_000) && $0 * Double(count - cellsBefore($0)) >= wanted }
+            ?? Self.zooms[Self.zooms.count - 1]
+        let places = cellsBefore(cell)
+        // Align the cells with the buckets of confirms.
+        origin = (loss / ConfirmTrack.width).rounded(.down) * ConfirmTrack.width
+        start = origin - Double(places) * cell
+        self.count = count
+    }
+
+    /// A window that ends now: the last two seconds, or 30 times the precision if that is longer.
+    init(until now: Double, count: Int, precision: Double) {
+        let count = max(1, count)
+        let span = max(Self.before + Self.after, precision * 30)
+        cell = Self.zooms.first { $0 * Double(count) >= span } ?? Self.zooms[Self.zooms.count - 1]
+        origin = (now / ConfirmTrack.width).rounded(.down) * ConfirmTrack.width
+        start = origin - Double(count) * cell
+        self.count = count
+    }
+
+    /// The window moved later, or earlier if `milliseconds` is negative.
+    package func moved(by milliseconds: Double) -> FailoverWindow {
+        var window = self
+        window.start += milliseconds
+        return window
+    }
+}
+
+extension ClusterLog {
+    /// The time whose state a cell shows: the end of the cell, so that a node that goes down within the cell is shown
+    /// as down, but not later than now. Nil for a cell in the future or before the first poll.
+    func moment(of place: Int, in window: FailoverWindow, since known: Double?) -> Double? {
+        let (start, end) = (window.time(of: place), window.time(of: place) + window.cell)
+        guard start < now else { return nil }
+        // A live window ends with the last whole bucket: its last cell shows the state now.
+        let time = end + ConfirmTrack.width > now ? now : end - 0.001
+        return time < known ?? -.infinity ? nil : time
+    }
+}

@@ -1,0 +1,113 @@
+package import WarrenDiagnosis
+package import WarrenManagementModel
+
+/// The effect that a fault would have on queues and the cluster. The console shows the effect before the confirmation.
+package struct FaultImpact: Hashable, Sendable {
+    /// Replicated queues that lose their leader and elect or promote another one.
+    package var losesLeader: [QueueID] = []
+    /// Replicated queues that are left without a majority, or without a synchronised mirror.
+    package var losesMajority: [QueueID] = []
+    /// Queues without replicas whose node stops serving clients.
+    package var unavailable: [QueueID] = []
+    /// Those of them that are not durable, and so are deleted with their messages if the node ends.
+    package var transient: [QueueID] = []
+    /// Whether the fault leaves no node that reaches a majority of all nodes.
+    package var stopsCluster = false
+
+    /// Whether the fault has no effect.
+    package var isHarmless: Bool {
+        losesLeader.isEmpty && losesMajority.isEmpty && unavailable.isEmpty && !stopsCluster
+    }
+
+    /// Computes the effect of a fault from the current queues, nodes and links.
+    package init(of fault: Fault, queues: [QueueInfo], nodes: [ClusterNode], links: [FaultState.Link]) {
+        let before = Reach(nodes: nodes, links: links)
+        var after = before
+        switch fault {
+        case .node(let name, .crash), .node(let name, .powerLoss), .node(let name, .pause), .node(let name, .restart):
+            after.remove(name)
+        case .node(let name, .isolate): after.cutOff(name)
+        case .link(let one, let other, .cut): after.cut(one, other)
+        // Repairs and slow links make nothing unavailable.
+        case .node(_, .resume), .node(_, .heal), .link(_, _, .slow), .link(_, _, .heal): return
+        }
+        stopsCluster =
+            before.anyReachesMajority(of: nodes.map(\.name))
+            && !after.anyReachesMajority(of: nodes.map(\.name))
+        for queue in queues.sorted(by: { $0.id < $1.id }) { classify(queue, before, after) }
+    }
+
+    private mutating func classify(_ queue: QueueInfo, _ before: Reach, _ after: Reach) {
+        let leader = queue.leader ?? queue.node
+        let mirrors = queue.mirrors ?? []
+        let members = queue.members ?? ([leader].compactMap { $0 } + mirrors)
+        switch queue.type {
+        case "quorum", "stream":
+            // A node may serve while its member does not: in maintenance, and soon after a start.
+            let missing = members.filter { queue.online?.contains($0) == false || before.drained.contains($0) }
+            let (before, after) = (before.without(missing), after.without(missing))
+            guard before.anyReachesMajority(of: members) else { return }
+            if !after.anyReachesMajority(of: members) {
+                losesMajority.append(queue.id)
+            } else if let leader, before.reachesMajority(leader, of: members),
+                !after.reachesMajority(leader, of: members)
+            {
+                losesLeader.append(queue.id)
+            }
+        default:
+            guard let leader else { return }
+            guard before.serves(leader) else { return }
+            if after.serves(leader) { return }
+            if mirrors.isEmpty {
+                unavailable.append(queue.id)
+                if queue.durable == false { transient.append(queue.id) }
+            } else if (queue.synchronisedMirrors ?? mirrors).contains(where: after.serves) {
+                losesLeader.append(queue.id)
+            } else {
+                losesMajority.append(queue.id)
+            }
+        }
+    }
+}
+
+/// Which nodes run, and which of them reach each other. Only direct links count, because replicas need them.
+private struct Reach: Hashable {
+    private let all: [String]
+    private var alive: Set<String>
+    private var cuts: Set<Set<String>>
+    let drained: [String]
+
+    init(nodes: [ClusterNode], links: [FaultState.Link]) {
+        all = nodes.map(\.name)
+        alive = Set(nodes.filter { !$0.isAway || $0.state == .minority || $0.state == .starting }.map(\.name))
+        drained = nodes.filter { $0.state == .draining || $0.state == .degraded }.map(\.name)
+        cuts = Set(links.filter(\.isCut).map { Set($0.between) })
+    }
+
+    mutating func remove(_ node: String) { alive.remove(node) }
+
+    func without(_ nodes: [String]) -> Reach {
+        var rest = self
+        rest.alive.subtract(nodes)
+        return rest
+    }
+
+    mutating func cutOff(_ node: String) { for other in all where other != node { cut(node, other) } }
+
+    mutating func cut(_ one: String, _ other: String) { cuts.insert([one, other]) }
+
+    func reaches(_ one: String, _ other: String) -> Bool {
+        alive.contains(one) && alive.contains(other) && (one == other || !cuts.contains([one, other]))
+    }
+
+    func reachesMajority(_ node: String, of members: [String]) -> Bool {
+        alive.contains(node) && members.count { reaches(node, $0) } * 2 > members.count
+    }
+
+    func anyReachesMajority(of members: [String]) -> Bool {
+        members.contains { reachesMajority($0, of: members) }
+    }
+
+    /// Whether the node serves clients: a node in a minority serves none.
+    func serves(_ node: String) -> Bool { reachesMajority(node, of: all) }
+}

@@ -1,0 +1,116 @@
+import WarrenDiagnosis
+package import WarrenManagementModel
+
+/// The state of one node over time: whether it was up, and whether it led the queue that the timeline shows.
+package struct NodeLane: Hashable, Sendable {
+    /// The state of a node at one time.
+    package enum Phase: Hashable, Sendable {
+        /// The node led the queue.
+        case leader
+        /// The node held a replica of the queue, but did not lead it.
+        case follower
+        /// The node was up and held no replica of the queue, as far as known.
+        case other
+        /// The node was down or paused.
+        case down
+        /// The node started and had not caught up.
+        case starting
+        /// The node could not reach a majority.
+        case minority
+        /// The node was cut off from the others.
+        case cutOff
+    }
+
+    package var node: String
+    /// The node's state now.
+    package var state: FaultState.State
+    /// The node's phase in each cell; nil for a cell in the future, or one that was not observed.
+    package var phases: [Phase?]
+    /// The node's phase now.
+    package var phase: Phase
+}
+
+/// The phases of all nodes and the leaders of one queue over time, to look up the state at any time.
+struct LaneHistory {
+    private let nodes: [String: [(from: Double, phase: NodeLane.Phase?)]]
+    private let leaders: [(from: Double, leader: String?)]
+    private let members: [String]
+
+    init(_ recording: ClusterLog, queue: ClusterLog.Queue?) {
+        nodes = Dictionary(
+            recording.nodes.map { ($0.name, Self.phases(of: $0, recording)) }, uniquingKeysWith: { first, _ in first })
+        leaders = queue.map { Self.leaders(of: $0, recording) } ?? []
+        members = queue?.members ?? []
+    }
+
+    /// The phase of a node at a time; nil if it is not known.
+    func phase(of node: String, at time: Double) -> NodeLane.Phase? {
+        let phase = nodes[node]?.last { $0.from <= time }.map(\.phase) ?? .other
+        guard phase == .other, members.contains(node) else { return phase }
+        guard let known = leaders.last(where: { $0.from <= time }) else { return .other }
+        return known.leader == node ? .leader : .follower
+    }
+
+    private static func phases(of node: ClusterNode, _ log: ClusterLog) -> [(from: Double, phase: NodeLane.Phase?)] {
+        let periods = log.periods(ofNode: node.name)
+        var phases: [(from: Double, phase: NodeLane.Phase?)] = periods.flatMap { period in
+            [(period.from, phase(period.state ?? .unknown))] + (period.end.map { [($0.at, .other)] } ?? [])
+        }
+        if periods.first?.state == .starting { phases.insert((-.infinity, .down), at: 0) }
+        // If no event explains the state now, one is missing. An isolated node of Warren's own runs until it notices.
+        let (now, last) = (phase(node.state), phases.last?.phase ?? (phases.isEmpty ? .other : nil))
+        if last != now, last != .cutOff || now != .other { phases.append((phases.isEmpty ? -.infinity : log.now, now)) }
+        return phases
+    }
+
+    private static func phase(_ state: FaultState.State) -> NodeLane.Phase? {
+        switch state {
+        case .running, .draining: .other
+        case .minority: .minority
+        case .starting, .degraded: .starting
+        case .cutOff, .stray: .cutOff
+        case .paused, .crashed, .down, .stopped, .silent: .down
+        case .unknown: nil
+        }
+    }
+
+    /// The leaders of a queue over time. Events are exact to the millisecond; the leaders seen in answers fill the
+    /// gaps.
+    private static func leaders(
+        of queue: ClusterLog.Queue, _ recording: ClusterLog
+    ) -> [(from: Double, leader: String?)] {
+        var changes: [(from: Double, leader: String?)] = []
+        for event in recording.events where event.isAbout(queue.id) {
+            switch event.kind {
+            case .leaderElected, .promoted, .available: changes.append((event.at, event.node))
+            case .leaderLost, .unavailable: changes.append((event.at, nil))
+            default: break
+            }
+        }
+        let seen = queue.leaders.filter { seen in
+            guard let told = changes.last(where: { $0.from <= seen.from }) else {
+                return changes.first.map { $0.from > seen.from } ?? true
+            }
+            return told.leader != seen.leader
+        }
+        changes += seen.map { ($0.from, $0.leader) }
+        changes = changes.enumerated().sorted { ($0.element.from, $0.offset) < ($1.element.from, $1.offset) }
+            .map(\.element)
+        // If the broker records its timeline itself, the first known leader also led before that time.
+        if let first = changes.first, recording.knownSince() == nil {
+            changes.insert((-.infinity, first.leader ?? before(first, queue, recording)), at: 0)
+        }
+        return changes
+    }
+
+    /// The leader before the first known change, if that change is the loss of the leader: the member that failed
+    /// shortly before.
+    private static func before(
+        _ loss: (from: Double, leader: String?), _ queue: ClusterLog.Queue, _ recording: ClusterLog
+    ) -> String? {
+        recording.events.last {
+            $0.at <= loss.from && loss.from - $0.at < Loss.consequenceSpan && queue.members.contains($0.node)
+                && [.nodeDown, .cut, .minority].contains($0.kind)
+        }?.node
+    }
+}

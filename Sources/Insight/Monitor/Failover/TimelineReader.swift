@@ -1,0 +1,55 @@
+import Synchronization
+import WarrenManagementModel
+
+/// Reads the timeline of one endpoint, whose watch list this console may share with others.
+final class TimelineReader: Sendable {
+    /// The queues that this console last wanted the endpoint to watch.
+    private let lastWanted = Mutex<[QueueID]?>(nil)
+
+    /// The timeline since the last kept answer. An endpoint that does not watch `queues` gets a new watch list and is
+    /// asked again: an answer without these queues would drop their confirms from the recording.
+    func read(
+        _ source: any Inspecting, watching queues: [QueueID]?, since sinceKept: Duration?
+    ) async throws(EndpointError) -> ClusterTimeline {
+        guard let endpoint = source as? any TimelineRecording else {
+            throw .refused("the timeline", reason: "\(source.address) records none")
+        }
+        // 4 s more, because a busy machine may delay the request.
+        let missed = sinceKept.map { Int($0.components.seconds) + 4 } ?? ClusterTimeline.secondsMax
+        let seconds = min(missed, ClusterTimeline.secondsMax)
+        var answer = try await endpoint.timeline(seconds: seconds)
+        let told = lastWanted.withLock { $0 }
+        // While the console shows no timeline, or has not chosen queues yet, leave the watch list alone: another
+        // console may use the list.
+        if let queues, told != nil || !queues.isEmpty {
+            let watched = answer.watched
+            // Queues of another console stay on the list while there is room. Without room only a new choice replaces
+            // them. Otherwise two consoles would replace the list at every poll; so the one that chose first takes over
+            // the queues of the other (`WatchList.adopt`).
+            let others = watched.filter { !queues.contains($0) && told?.contains($0) != true }
+            let list = (queues + others).prefix(ClusterTimeline.watchedMax)
+            let hasRoom = queues.count + others.count <= ClusterTimeline.watchedMax
+            if told != queues || hasRoom, Set(list) != Set(watched) {
+                try await endpoint.watch(Array(list))
+                answer = try await endpoint.timeline(seconds: seconds)
+            }
+            lastWanted.withLock { $0 = queues }
+        }
+        if let wanted = lastWanted.withLock({ $0 }), wanted.allSatisfy(answer.watched.contains) {
+            answer.keep(wanted)
+        }
+        return answer
+    }
+}
+
+extension ClusterTimeline {
+    /// The queues that the endpoint watches, also for other consoles.
+    var watched: [QueueID] { queues.map { QueueID(vhost: $0.vhost, name: $0.name) } }
+
+    /// Removes the other queues and their events, and puts these in order.
+    fileprivate mutating func keep(_ wanted: [QueueID]) {
+        let others = Set(watched).subtracting(wanted)
+        events.removeAll { event in others.contains { $0.vhost === event.vhost && $0.name === event.queue } }
+        queues = wanted.compactMap { id in queues.first { $0.vhost === id.vhost && $0.name === id.name } }
+    }
+}

@@ -1,0 +1,178 @@
+import WarrenDiagnosis
+package import WarrenManagementModel
+
+/// Chooses the queues that are watched. Queues hit by the last loss come first, then the user's choice. If the user
+/// chose none, the replicated queues with the most traffic follow, and some classic ones. A queue that the user added
+/// always keeps its place.
+struct WatchList: Hashable, Sendable {
+    /// The choice is made anew for this many queue lists with traffic, because the first rates arrive one by one.
+    static let settling = 5
+    /// If a queue with publishes is watched for this long without a confirm, its publishers use no confirms: its
+    /// timeline would be empty. Milliseconds.
+    static let silence = 5_000.0
+    /// Above this number of leaders and rates, only those of listed or watched queues are kept. A console that
+    /// shows a part of the queues does not learn which ones are gone.
+    static let maxRemembered = 20_000
+
+    /// How many queues are watched if the user chose none.
+    private let places: Int
+    private var chosen: [QueueID]?
+    /// Queues that the user added to the list.
+    private(set) var added: Set<QueueID> = []
+    /// Queues that the user removed: a loss does not bring them back.
+    private var removed: Set<QueueID> = []
+    /// Queues that the last loss hit: those that are down, then those that lost their leader.
+    private var hit: [QueueID] = []
+    /// The leader of each queue while all nodes were up.
+    private var leaders: [QueueID: String] = [:]
+    private var offered: [QueueID] = []
+    /// The last publish rate above 0 of each queue, per second. A queue whose node is down reports no rate.
+    private var rates: [QueueID: Double] = [:]
+    /// Queues whose publishers do not ask for confirms.
+    private var silent: Set<QueueID> = []
+    private var listsWithTraffic = 0
+    /// The queues of a probe, which are watched before all others.
+    var probed: [QueueID] = []
+
+    init(places: Int = ClusterTimeline.watchedMax) { self.places = places }
+
+    /// How many leaders and rates are remembered.
+    var rememberedCount: Int { leaders.count + rates.count }
+
+    /// The watched queues, the most important first.
+    var queues: [QueueID] {
+        let first = probed
+        let wanted = unique(first + hit.filter { !removed.contains($0) } + (chosen ?? offered))
+        let kept = unique(first + wanted.filter(added.contains) + wanted).prefix(ClusterTimeline.watchedMax)
+        return wanted.filter(kept.contains)
+    }
+
+    private func unique(_ queues: [QueueID]) -> [QueueID] {
+        var seen: Set<QueueID> = []
+        return queues.filter { seen.insert($0).inserted }
+    }
+
+    /// Sets the user's choice; nil for the automatic one.
+    mutating func choose(_ queues: [QueueID]?) {
+        let (before, now) = (Set(self.queues), Set(queues ?? []))
+        added = added.union(now.subtracting(before)).intersection(now)
+        removed = queues == nil ? [] : removed.union(before).subtracting(now)
+        chosen = queues
+    }
+
+    /// Another console has chosen queues since, and the endpoint has no room for those of both. Takes over its queues,
+    /// and keeps only those that the user added here. Returns whether that changed the list.
+    mutating func adopt(queuesOf others: [QueueID]) -> Bool {
+        let before = queues
+        offered = others
+        chosen = chosen.map { $0.filter(added.contains) + others.filter { !removed.contains($0) } }
+        return queues != before
+    }
+
+    /// Finds the queues in a list that are hit by the nodes that are down. They stay first until the next loss.
+    mutating func findAffected(_ listed: [QueueInfo], down: Set<String>) {
+        var lost: [QueueInfo] = []
+        for place in listed.indices where listed[place].exclusive != true {
+            let (id, leader) = (listed[place].id, listed[place].leader ?? listed[place].node)
+            if down.isEmpty, leaders[id] != leader { leaders[id] = leader }
+            if listed[place].isDown || !down.isEmpty && (leaders[id] ?? leader).map(down.contains) == true {
+                lost.append(listed[place])
+            }
+        }
+        lost.sort { $0.id < $1.id }
+        // Queues that are stopped come first: the other replicated queues elect a new leader.
+        func isStopped(_ queue: QueueInfo) -> Bool { queue.isDown || !queue.isReplicated }
+        if !lost.isEmpty { hit = (lost.filter(isStopped) + lost.filter { !isStopped($0) }).map(\.id) }
+    }
+
+    /// Finds the watched queues that never confirm, so that other queues can take their places.
+    mutating func learn(_ recording: ClusterLog) {
+        for queue in recording.queues {
+            guard let track = queue.track else { continue }
+            if track.lastConfirm != nil {
+                silent.remove(queue.id)
+            } else if rates[queue.id] != nil, track.end - track.start >= Self.silence {
+                silent.insert(queue.id)
+            }
+        }
+    }
+
+    /// Updates the automatic choice from a queue list. Watched queues stay as long as they exist, so that the panel
+    /// does not change whenever the traffic does. Only a queue without traffic or confirms is replaced, by one with
+    /// traffic.
+    mutating func offer(_ page: Page<QueueInfo>, _ request: QueuePageRequest) {
+        let isAll = page.isWhole && request.vhost == nil && request.nameFilter.isEmpty
+        let listed = Set(page.items.map(\.id))
+        if isAll {
+            chosen?.removeAll { !listed.contains($0) }
+            offered.removeAll { !listed.contains($0) }
+            hit.removeAll { !listed.contains($0) }
+        }
+        if isAll || rememberedCount > Self.maxRemembered {
+            let kept = isAll ? listed : listed.union(queues)
+            leaders = leaders.filter { kept.contains($0.key) }
+            rates = rates.filter { kept.contains($0.key) }
+            silent.formIntersection(kept)
+        }
+        let candidates = page.items.filter { $0.exclusive != true }
+        for queue in candidates where queue.traffic > 0 { rates[queue.id] = queue.traffic }
+        let isSettling = candidates.contains { $0.traffic > 0 } && listsWithTraffic < Self.settling
+        if isSettling { listsWithTraffic += 1 }
+        func isUseful(_ id: QueueID) -> Bool { rates[id] != nil && !silent.contains(id) }
+        let isReplaced = candidates.contains {
+            $0.traffic > 0 && !silent.contains($0.id) && !offered.contains($0.id)
+        }
+        // Choose anew while the first rates arrive: before that, no queue seems to have traffic.
+        let kept = offered.filter { id in
+            !listed.contains(id) || !(isSettling || (isReplaced && !isUseful(id)))
+        }
+        guard kept.count < places else { return }
+        let next = kept + best(candidates, beside: kept)
+        if Set(next) != Set(offered) { offered = next }
+    }
+
+    /// The best queues of a list for the free places: replicated queues first, but one place for a queue without
+    /// replicas, preferably on a node that leads none of the others.
+    private func best(_ candidates: [QueueInfo], beside kept: [QueueID]) -> [QueueID] {
+        let others = candidates.filter { !kept.contains($0.id) }.sorted { isBetter($0, $1) }
+        let (replicated, alone) = (others.filter(\.isReplicated), others.filter { !$0.isReplicated })
+        let top = alone.first { hasConfirmedTraffic($0) }.map(rate) ?? 0
+        let hasAlone = candidates.contains { !$0.isReplicated && kept.contains($0.id) }
+        var room = places - kept.count
+        var picked = Array(replicated.filter { !silent.contains($0.id) }.prefix(room - (top > 0 && !hasAlone ? 1 : 0)))
+        room -= picked.count
+        var nodes = Set((picked + candidates.filter { kept.contains($0.id) }).compactMap { $0.leader ?? $0.node })
+        var rest = alone + replicated.filter { silent.contains($0.id) }
+        while room > 0, !rest.isEmpty {
+            let elsewhere = rest.firstIndex { queue in
+                hasConfirmedTraffic(queue) && rate(queue) * 10 >= top && queue.node.map { !nodes.contains($0) } ?? false
+            }
+            let next = rest.remove(at: elsewhere ?? 0)
+            if let node = next.node { nodes.insert(node) }
+            picked.append(next)
+            room -= 1
+        }
+        return picked.map(\.id)
+    }
+
+    private func rate(_ queue: QueueInfo) -> Double { rates[queue.id] ?? 0 }
+    private func hasConfirmedTraffic(_ queue: QueueInfo) -> Bool { rate(queue) > 0 && !silent.contains(queue.id) }
+
+    private func isBetter(_ left: QueueInfo, _ right: QueueInfo) -> Bool {
+        let silence = (silent.contains(left.id), silent.contains(right.id))
+        guard silence.0 == silence.1 else { return silence.1 }
+        guard rate(left) == rate(right) else { return rate(left) > rate(right) }
+        let isOffered = (offered.contains(left.id), offered.contains(right.id))
+        return isOffered.0 == isOffered.1 ? left.id < right.id : isOffered.0
+    }
+}
+
+extension QueueInfo {
+    /// Whether several nodes hold the queue's contents.
+    package var isReplicated: Bool {
+        self.type == "quorum" || self.type == "stream" || self.mirrors?.isEmpty == false
+            || (self.members?.count ?? 0) > 1
+    }
+
+    fileprivate var traffic: Double { self.messageStats?.publish?.rate ?? 0 }
+}

@@ -1,0 +1,45 @@
+package import WarrenManagementModel
+package import WarrenPattern
+
+/// What the screen shows, where that decides what the monitor requests.
+package struct Focus: Hashable, Sendable {
+    /// The queues on the screen. Of a broker with many queues only these are read in full at each refresh.
+    package var rows: [QueueID]
+    /// The filter for all queues of such a broker; nil for none.
+    package var filter: QueueFilter?
+    /// The object whose charts are open. The samples that the broker keeps of the object are requested once.
+    package var chart: ChartSubject?
+
+    /// A focus, by default on nothing.
+    package init(rows: [QueueID] = [], filter: QueueFilter? = nil, chart: ChartSubject? = nil) {
+        self.rows = rows
+        self.filter = filter
+        self.chart = chart
+    }
+}
+
+/// A filter that the monitor applies to the counts of all queues. Filters are compared by their texts.
+package struct QueueFilter: Hashable, Sendable {
+    /// As typed.
+    package let text: String
+    /// Whether a queue has all figures that the filter compares.
+    let canJudge: @Sendable (QueueInfo) -> Bool
+    let passes: @Sendable (QueueInfo, inout Pattern.Budget) throws -> Bool
+
+    /// A filter. `canJudge` tells whether a queue has all figures that `passes` compares. `passes` throws if a
+    /// pattern reaches the limit of matching.
+    package init(
+        _ text: String, canJudge: @escaping @Sendable (QueueInfo) -> Bool,
+        passes: @escaping @Sendable (QueueInfo, inout Pattern.Budget) throws -> Bool
+    ) {
+        self.text = text
+        self.canJudge = canJudge
+        self.passes = passes
+    }
+
+    /// Whether both have the same text.
+    package static func == (left: QueueFilter, right: QueueFilter) -> Bool { left.text == right.text }
+
+    /// Feeds the text to a hasher.
+    package func hash(into hasher: inout Hasher) { hasher.combine(text) }
+}

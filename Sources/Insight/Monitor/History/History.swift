@@ -1,0 +1,171 @@
+package import WarrenManagementModel
+
+/// Past samples for charts and sparklines: totals and rates of the overview, of the queues that were on a page or
+/// selected, and of other objects. Everything is bounded.
+///
+/// Rates come from the endpoint. If it provides only counters (the embedded engine), the rates are computed from two
+/// samples.
+package struct History: Sendable {
+    /// Samples kept of the overview.
+    package static let overviewCapacity = 600
+    /// Samples kept of each queue.
+    package static let queueCapacity = 120
+    /// Samples kept of each other object.
+    package static let objectCapacity = 60
+    /// Queues kept: one page of the largest size, and the rows of a screen that are not on that page.
+    package static let queueLimit = 600
+
+    /// The overview's samples, oldest first.
+    package private(set) var overview = Ring<OverviewPoint>(capacity: History.overviewCapacity)
+    private var overviewCounters: (time: Duration, stats: MessageStats)?
+    /// Changes whenever a queue gets a sample.
+    package private(set) var queueUpdates = 0
+    private var queues: [QueueID: QueueHistory] = [:]
+    private var objects: [TrackedObject: Ring<ObjectPoint>] = [:]
+
+    package init() {}
+
+    /// The samples of one queue, oldest first; empty if the queue was never seen or has been removed.
+    package func queue(_ id: QueueID) -> Ring<QueuePoint> {
+        queues[id]?.points ?? Ring(capacity: History.queueCapacity)
+    }
+
+    /// The samples of another object, oldest first; empty if the object was never seen or has been removed.
+    package func object(_ object: TrackedObject) -> Ring<ObjectPoint> {
+        objects[object] ?? Ring(capacity: History.objectCapacity)
+    }
+
+    /// Adds a point for each object of one kind, and removes the objects of that kind that are no longer listed.
+    mutating func record<Item>(
+        _ items: [Item], as object: (Item) -> TrackedObject, _ point: (Item) -> ObjectPoint,
+        isKind: (TrackedObject) -> Bool
+    ) {
+        let listed = items.prefix(History.queueLimit)
+        let names = Set(listed.map(object))
+        objects = objects.filter { !isKind($0.key) || names.contains($0.key) }
+        for item in listed {
+            objects[object(item), default: Ring(capacity: History.objectCapacity)].append(point(item))
+        }
+    }
+
+    /// Adds the samples that the broker has kept, for the times of which this history has none.
+    mutating func record(kept samples: [KeptSample], of subject: ChartSubject, at now: Duration) {
+        func fill(_ tracked: TrackedObject) {
+            let points = samples.map { tracked.point($0, at: now - $0.age) }
+            objects[tracked] = object(tracked).filled(with: points, time: \.time)
+        }
+        switch subject {
+        case .overview:
+            overview = overview.filled(with: samples.map { OverviewPoint($0, at: now - $0.age) }, time: \.time)
+        case .queue(let id):
+            queueUpdates += 1
+            makeRoom(for: queues[id] == nil ? 1 : 0, keeping: [id])
+            queues[id, default: QueueHistory()].record(kept: samples, at: now)
+        case .exchange(let id): fill(.exchange(id))
+        case .connection(let name): fill(.connection(name))
+        case .channel(let name): fill(.channel(name))
+        case .node(let name): fill(.node(name))
+        }
+    }
+
+    /// Adds the samples of a state that are newer than those of the one before, to make a history from a recording.
+    package mutating func replay(_ state: MonitorState, after earlier: MonitorState?) {
+        if let (overview, time) = state.overview.news(since: earlier?.overview) { _ = record(overview, at: time) }
+        if let (nodes, time) = state.nodes.news(since: earlier?.nodes) { record(nodes: nodes, at: time) }
+        if let (page, time) = state.queues.news(since: earlier?.queues) { _ = record(page.items, at: time) }
+    }
+
+    /// How many queues are remembered.
+    package var queueCount: Int { queues.count }
+
+    /// Takes in an overview and returns it with its rates filled in.
+    mutating func record(_ sample: Overview, at time: Duration) -> Overview {
+        var sample = sample
+        sample.messageStats.fillRates(since: overviewCounters, at: time)
+        overviewCounters = (time, sample.messageStats)
+        overview.append(OverviewPoint(sample, at: time))
+        return sample
+    }
+
+    /// Records the queues of one answer and returns them with their rates filled in. If there is no room, the queues
+    /// not seen for the longest time are removed, but never queues of this answer.
+    mutating func record(_ samples: [QueueInfo], at time: Duration) -> [QueueInfo] {
+        let ids = samples.map(\.id)
+        makeRoom(for: ids.count { queues[$0] == nil }, keeping: Set(ids))
+        var samples = samples
+        for place in samples.indices {
+            if let filled = record(samples[place], at: time, asPoint: true) { samples[place].messageStats = filled }
+        }
+        return samples
+    }
+
+    /// Records only the counts of these queues: their rates were not read at this time.
+    mutating func record(counts samples: [QueueInfo], at time: Duration) {
+        queueUpdates += 1
+        makeRoom(for: samples.count { queues[$0.id] == nil }, keeping: Set(samples.map(\.id)))
+        for sample in samples { queues[sample.id, default: QueueHistory()].record(countsOf: sample, at: time) }
+    }
+
+    /// Records the detail of one queue and returns it with its rates filled in. `asPoint: false` adds no point: the
+    /// queue list adds them already, and points from both would not be evenly spaced.
+    mutating func record(detail sample: QueueInfo, at time: Duration, asPoint: Bool) -> QueueInfo {
+        makeRoom(for: queues[sample.id] == nil ? 1 : 0, keeping: [sample.id])
+        var sample = sample
+        if let filled = record(sample, at: time, asPoint: asPoint) { sample.messageStats = filled }
+        return sample
+    }
+
+    /// Returns the statistics of the queue if they have got rates. Without that, a long list is not copied.
+    private mutating func record(_ sample: QueueInfo, at time: Duration, asPoint: Bool) -> MessageStats? {
+        guard !isFull || queues[sample.id] != nil else { return nil }
+        if asPoint { queueUpdates += 1 }
+        return queues[sample.id, default: QueueHistory()].record(sample, at: time, asPoint: asPoint)
+    }
+
+    private var isFull: Bool { queues.count >= History.queueLimit }
+
+    private mutating func makeRoom(for newcomers: Int, keeping kept: @autoclosure () -> Set<QueueID>) {
+        let excess = queues.count + newcomers - History.queueLimit
+        guard excess > 0 else { return }
+        let kept = kept()
+        let forgettable = queues.filter { !kept.contains($0.key) }
+            .sorted { ($0.value.lastSeen, $0.key) < ($1.value.lastSeen, $1.key) }
+        for (id, _) in forgettable.prefix(excess) { queues[id] = nil }
+    }
+}
+
+/// The history of one queue.
+private struct QueueHistory: Sendable {
+    var points = Ring<QueuePoint>(capacity: History.queueCapacity)
+    var lastSeen: Duration = .zero
+    @Indirect private var counters: (time: Duration, stats: MessageStats)?
+
+    mutating func record(countsOf sample: QueueInfo, at time: Duration) {
+        var point = QueuePoint(sample, at: time)
+        point.setRates(nil)
+        point.hasOnlyCounts = true
+        points.record(point)
+        lastSeen = time
+    }
+
+    mutating func record(kept samples: [KeptSample], at now: Duration) {
+        let kept = samples.map { QueuePoint($0, at: now - $0.age) }
+        // Samples with counts and rates replace the points that have only counts. LavinMQ keeps no counts of a queue.
+        let from = kept.first { $0.ready != nil }?.time ?? now
+        var own = Ring<QueuePoint>(capacity: points.capacity)
+        for point in points where !point.hasOnlyCounts || point.time < from { own.append(point) }
+        points = own.filled(with: kept, time: \.time)
+        lastSeen = now
+    }
+
+    mutating func record(_ sample: QueueInfo, at time: Duration, asPoint: Bool) -> MessageStats? {
+        var stats = sample.messageStats
+        stats?.fillRates(since: counters, at: time)
+        if let stats { counters = (time, stats) }
+        var point = QueuePoint(sample, at: time)
+        point.setRates(stats)
+        if asPoint { points.record(point) }
+        lastSeen = time
+        return stats == sample.messageStats ? nil : stats
+    }
+}

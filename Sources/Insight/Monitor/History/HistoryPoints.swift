@@ -1,0 +1,101 @@
+import WarrenManagementModel
+
+/// The broker's totals and rates at one moment. `nil` means not provided.
+package struct OverviewPoint: Hashable, Sendable {
+    /// The monitor's time.
+    package var time: Duration
+    /// Messages ready.
+    package var ready: Double?
+    /// Messages unacknowledged.
+    package var unacknowledged: Double?
+    /// Publishes per second.
+    package var publish: Double?
+    /// Confirms per second.
+    package var confirm: Double?
+    /// Deliveries per second (`deliver_get`).
+    package var deliver: Double?
+    /// Acknowledgements per second.
+    package var ack: Double?
+    /// Redeliveries per second.
+    package var redeliver: Double?
+    /// Messages per second that reached no queue, returned or dropped.
+    package var unroutable: Double?
+
+    init(_ overview: Overview, at time: Duration) {
+        let stats = overview.messageStats
+        self.time = time
+        ready = overview.queueTotals.messagesReady.map { Double($0.value) }
+        unacknowledged = overview.queueTotals.messagesUnacknowledged.map { Double($0.value) }
+        publish = stats.publish?.rate
+        confirm = stats.confirm?.rate
+        deliver = stats.deliverGet?.rate
+        ack = stats.ack?.rate
+        redeliver = stats.redeliver?.rate
+        let parts = [stats.returnUnroutable?.rate, stats.dropUnroutable?.rate].compactMap { $0 }
+        unroutable = parts.isEmpty ? nil : parts.reduce(0, +)
+    }
+}
+
+/// A queue's depth and rates at one moment. `nil` means not provided.
+package struct QueuePoint: Hashable, Sendable {
+    /// The monitor's time.
+    package var time: Duration
+    /// Messages ready.
+    @Figure package var ready: Double?
+    /// Messages unacknowledged.
+    @Figure package var unacknowledged: Double?
+    /// Publishes per second.
+    @Figure package var publish: Double?
+    /// Deliveries per second (`deliver_get`).
+    @Figure package var deliver: Double?
+    /// Acknowledgements per second.
+    @Figure package var ack: Double?
+    /// The change of `ready` per second, as the broker reports it.
+    @Figure package var readyGrowth: Double?
+    /// Whether the rates were not requested, because the queue was off the screen (see ``CountedQueues``).
+    package var hasOnlyCounts = false
+    /// The ``Ring/lastAckTime`` of the earlier points. That time may be older than every point that is still kept.
+    var lastAckTime: Duration?
+
+    init(_ queue: QueueInfo, at time: Duration) {
+        self.time = time
+        ready = queue.messagesReady.map(Double.init)
+        unacknowledged = queue.messagesUnacknowledged.map(Double.init)
+        readyGrowth = queue.messagesReadyDetails?.rate
+        setRates(queue.messageStats)
+    }
+
+    mutating func setRates(_ stats: MessageStats?) {
+        (publish, deliver, ack) = (stats?.publish?.rate, stats?.deliverGet?.rate, stats?.ack?.rate)
+    }
+}
+
+extension Ring<QueuePoint> {
+    /// When the queue last had an ack or nothing to acknowledge; else when it was first seen. Nil without points.
+    package var lastAckTime: Duration? {
+        last { ($0.ack ?? 0) > 0 || $0.unacknowledged == 0 }?.time
+            ?? lazy.map { $0.lastAckTime ?? $0.time }.min()
+    }
+
+    /// Adds the newest point, which remembers the last ack.
+    mutating func record(_ point: QueuePoint) {
+        var point = point
+        point.lastAckTime = lastAckTime
+        append(point)
+    }
+}
+
+/// A number that may be missing, in half the memory of a `Double?`. The history holds 400,000 of them.
+@propertyWrapper
+package struct Figure: Hashable, Sendable {
+    private var bits: UInt64
+
+    /// NaN counts as missing.
+    package init(wrappedValue: Double?) { bits = (wrappedValue ?? .nan).bitPattern }
+
+    /// The number.
+    package var wrappedValue: Double? {
+        get { Double(bitPattern: bits).isNaN ? nil : Double(bitPattern: bits) }
+        set { self = Figure(wrappedValue: newValue) }
+    }
+}

@@ -1,0 +1,85 @@
+package import WarrenManagementModel
+
+/// An object other than a queue whose samples are kept.
+package enum TrackedObject: Hashable, Sendable {
+    /// An exchange.
+    case exchange(ObjectID)
+    /// A client connection, by its name.
+    case connection(String)
+    /// A channel, by its name.
+    case channel(String)
+    /// A node, by its name.
+    case node(String)
+}
+
+/// The rates and the level of an object at one moment. `nil` means not provided.
+package struct ObjectPoint: Hashable, Sendable {
+    /// The monitor's time.
+    package var time: Duration
+    /// What came in per second: messages published to an exchange or on a channel, octets received on a connection.
+    package var incoming: Double?
+    /// What went out per second: messages routed by an exchange or delivered on a channel, octets sent on a connection.
+    package var outgoing: Double?
+    /// A channel's publisher confirms per second.
+    package var confirmed: Double?
+    /// A channel's acknowledgements per second.
+    package var acknowledged: Double?
+    /// How full the object is: a channel's unacknowledged deliveries, a node's memory in octets.
+    package var level: Double?
+}
+
+extension TrackedObject {
+    static func point(_ exchange: ExchangeInfo, at time: Duration) -> ObjectPoint {
+        // RabbitMQ leaves out the rate of an event that never happened.
+        let isUsed = exchange.publishIn != nil || exchange.publishOut != nil
+        return ObjectPoint(
+            time: time, incoming: exchange.publishIn?.rate ?? (isUsed ? 0 : nil),
+            outgoing: exchange.publishOut?.rate ?? (isUsed ? 0 : nil))
+    }
+
+    static func point(_ connection: ConnectionInfo, at time: Duration) -> ObjectPoint {
+        ObjectPoint(time: time, incoming: connection.received?.rate, outgoing: connection.sent?.rate)
+    }
+
+    static func point(_ channel: ChannelInfo, at time: Duration) -> ObjectPoint {
+        let stats = channel.messageStats
+        return ObjectPoint(
+            time: time, incoming: stats?.publish?.rate, outgoing: stats?.deliverGet?.rate,
+            confirmed: stats?.confirm?.rate, acknowledged: stats?.ack?.rate,
+            level: channel.messagesUnacknowledged.map(Double.init))
+    }
+
+    static func point(_ node: NodeInfo, at time: Duration) -> ObjectPoint {
+        ObjectPoint(time: time, level: node.memUsed.map(Double.init))
+    }
+}
+
+extension History {
+    /// Adds a sample of each of these exchanges, and forgets the other exchanges.
+    package mutating func record(exchanges: [ExchangeInfo], at time: Duration) {
+        record(exchanges, as: { .exchange($0.id) }, { TrackedObject.point($0, at: time) }) {
+            if case .exchange = $0 { true } else { false }
+        }
+    }
+
+    /// Adds a sample of each of these connections, and forgets the other connections.
+    package mutating func record(connections: [ConnectionInfo], at time: Duration) {
+        record(connections, as: { .connection($0.name) }, { TrackedObject.point($0, at: time) }) {
+            if case .connection = $0 { true } else { false }
+        }
+    }
+
+    /// Adds a sample of each of these channels, and forgets the other channels.
+    package mutating func record(channels: [ChannelInfo], at time: Duration) {
+        record(channels, as: { .channel($0.name) }, { TrackedObject.point($0, at: time) }) {
+            if case .channel = $0 { true } else { false }
+        }
+    }
+
+    /// Adds a sample of each of these nodes, and forgets the other nodes.
+    mutating func record(nodes: [NodeInfo], at time: Duration) {
+        record(nodes, as: { .node($0.name) }, { TrackedObject.point($0, at: time) }) {
+            if case .node = $0 { true } else { false }
+        }
+    }
+}

@@ -1,0 +1,44 @@
+/// A buffer of the last `capacity` elements, oldest first. Appending drops the oldest element if the buffer is full.
+///
+/// The elements lie in small blocks. So a ring shares most of its memory with the copies that earlier states hold.
+package struct Ring<Element> {
+    @inlinable static var blockSize: Int { 8 }
+
+    /// How many elements the ring holds at most.
+    package let capacity: Int
+    /// How many it holds.
+    package private(set) var count = 0
+    @usableFromInline var blocks: [[Element]] = []
+    /// How many elements at the beginning of the first block were dropped.
+    @usableFromInline var dropped = 0
+
+    /// An empty ring. `capacity` must be positive.
+    package init(capacity: Int) {
+        precondition(capacity > 0, "a ring holds at least one element")
+        self.capacity = capacity
+    }
+
+    /// Adds the newest element.
+    package mutating func append(_ element: Element) {
+        if (dropped + count).isMultiple(of: Self.blockSize) { blocks.append([]) }
+        blocks[blocks.count - 1].append(element)
+        if count < capacity { count += 1 } else { dropped += 1 }
+        if dropped == Self.blockSize {
+            blocks.removeFirst()
+            dropped = 0
+        }
+    }
+}
+
+extension Ring: RandomAccessCollection {
+    /// 0, the oldest.
+    @inlinable package var startIndex: Int { 0 }
+    /// One past the newest.
+    @inlinable package var endIndex: Int { count }
+    /// The element at a place, counted from the oldest.
+    @inlinable package subscript(position: Int) -> Element {
+        blocks[(dropped + position) / Self.blockSize][(dropped + position) % Self.blockSize]
+    }
+}
+
+extension Ring: Sendable where Element: Sendable {}

@@ -1,0 +1,26 @@
+package import WarrenManagementModel
+
+/// What the console tells the monitor. Data flows back only as a new ``MonitorState``.
+package enum MonitorCommand: Hashable, Sendable {
+    /// These resources are on the screen. A newly shown one is requested if its sample is older than its interval.
+    case show(Set<Resource>)
+    /// Request this page of queues. A new sort order shows at once if the whole list is loaded.
+    case list(QueuePageRequest)
+    /// The screen shows these rows and this chart.
+    case focus(Focus)
+    /// Poll this queue with its consumers; nil for none.
+    case select(QueueID?)
+    /// Poll the details of this object; nil for none.
+    case open(DetailTarget?)
+    /// Watch the confirms and leaders of these queues, at most ten; nil for the automatic choice.
+    case watch([QueueID]?)
+    /// Request everything visible and the vhosts now, even while paused or after a refusal. The requests wait only if
+    /// the broker throttles them.
+    case refresh
+    /// Stop or resume refreshing.
+    case pause(Bool)
+    /// Stop or resume all requests, also the attempts to reach a lost endpoint: the console shows another broker.
+    case rest(Bool)
+    /// Refresh this often, within the range of ``PollingLimits``.
+    case setInterval(Duration)
+}

@@ -1,0 +1,25 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+
+extension MonitorState {
+    /// Whether the timeline covers every watched queue, or was refused.
+    private var hasWholeTimeline: Bool {
+        timeline.error != nil
+            || (timeline.value != nil && watched.allSatisfy { id in clusterLog.queues.contains { $0.id == id } })
+    }
+
+    /// Whether the leaders of all watched queues are known, or were refused.
+    private var hasLeadership: Bool {
+        watched.isEmpty || leadership.error != nil || (leadership.value != nil && leadershipRequestedFor == watched)
+    }
+
+    /// Whether everything a panel shows has been answered, or refused.
+    package func isComplete(for resources: Set<Resource>) -> Bool {
+        resources.union([.overview, .nodes, .queues, .vhosts]).allSatisfy { resource in
+            if resource == .timeline { return recordsTimeline ? hasWholeTimeline : hasLeadership }
+            guard let path = resource.sample, resource != .leadership else { return true }
+            let sample = self[keyPath: path]
+            return capabilities.map(resource.isSupported) == false || sample.value != nil || sample.error != nil
+        }
+    }
+}

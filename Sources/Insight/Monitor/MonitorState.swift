@@ -1,0 +1,137 @@
+package import WarrenDiagnosis
+package import WarrenDrillModel
+package import WarrenManagementModel
+import WarrenPattern
+
+/// All data of the monitor at one moment. The console draws from this state.
+package struct MonitorState: Sendable {
+    /// The address of the endpoint in use, for display.
+    package var endpoint: String
+    /// The addresses of all endpoints, in the order they are tried.
+    package var endpoints: [String]
+    /// What the endpoint that answered last can do; `nil` only until the first answer.
+    @Indirect package var capabilities: EndpointCapabilities?
+    /// Whether the endpoint answers.
+    package var status: MonitorStatus = .connecting
+    /// Whether refreshing is paused.
+    package var isPaused = false
+    /// The refresh interval asked for.
+    package var interval: Duration = PollingLimits.defaultInterval
+    /// The monitor's time of this state. Ages at a later moment are computed from ``PollingClient/now``.
+    package var time: Duration = .zero
+
+    /// Totals and rates of the broker.
+    @Indirect package var overview = Sample<Overview>()
+    package var nodes = Sample<[NodeInfo]>()
+    /// The last page of queues received, with computed rates if the endpoint provides only counters.
+    package var queues = Sample<Page<QueueInfo>>()
+    /// How ``queues`` was made from the counts of all queues; nil for a page that the broker has made.
+    @Indirect package var counted: CountedQueues?
+    /// Whether the broker has so many queues that they are counted, if the order and the filter allow it.
+    package var hasManyQueues = false
+    /// The request that ``queues`` answers, which differs from ``wantedQueues`` until the answer to a new request
+    /// arrives.
+    package var listedQueues: QueuePageRequest
+    package var wantedQueues: QueuePageRequest
+    /// The queue whose detail is wanted.
+    package var selected: QueueID?
+    /// The selected queue with its consumers.
+    package var queue = Sample<QueueInfo>()
+    /// The answers for the lists that panels declare.
+    var lists: [ListKey: Sample<any Sendable>] = [:]
+    /// The vhosts that the user may see.
+    package var vhosts = Sample<[VhostInfo]>()
+    /// The details of the open object.
+    @Indirect package var detail = Sample<Detail>()
+    /// The injected faults, if the endpoint supports them.
+    package var faults = Sample<FaultState>()
+    /// The last timeline of an endpoint that records one.
+    @Indirect package var timeline = Sample<ClusterTimeline>()
+    /// The leaders of the watched queues.
+    package var leadership = Sample<[QueueLeadership]>()
+    /// The queues that ``leadership`` was requested for: ``watched`` at that time.
+    package var leadershipRequestedFor: [QueueID] = []
+    /// The queues that are watched.
+    package var watched: [QueueID] = []
+    /// The watched queues that the user added: no other queue takes their place.
+    package var watchedByUser: Set<QueueID> = []
+    /// What is known of the cluster and of its past, from the endpoint's timeline or from the answers of its nodes.
+    @Indirect package var clusterLog = ClusterLog()
+    /// What the last probe has measured, also after its end; nil if none was started.
+    @Indirect package var probe: ProbeReading?
+    /// The newest answers of single nodes, for recordings.
+    package var signals: [NodeSignal] = []
+    /// When the counts in ``queues`` were last replaced by those from Prometheus, while the list itself hung.
+    package var depthsReadAt: Duration?
+    /// Wall-clock time at time 0 of the monitor, seconds since 1970.
+    package var wallClock = 0.0
+    /// Whether the state comes from a file, so that what it lacks will never arrive.
+    package var isRecorded = false
+    /// What the diagnosis has found, on the whole broker.
+    @Indirect package var problems = ProblemLog()
+    /// Why the diagnosis could not read the queues when it last tried.
+    package var surveyError: EndpointError?
+    /// Past samples for charts.
+    @Indirect package var history = History()
+
+    /// Creates the state before the first answer.
+    package init(endpoints: [String], queues: QueuePageRequest = QueuePageRequest()) {
+        self.endpoints = endpoints
+        endpoint = endpoints.first ?? ""
+        listedQueues = queues
+        wantedQueues = queues
+    }
+
+    /// Clears the lists of the previous vhost, so that no action can use their rows.
+    package mutating func forgetLists() {
+        queues.value = nil
+        counted = nil
+        for list in lists.keys { lists[list]?.value = nil }
+    }
+
+    /// How many rows all lists have together, as a measure of memory.
+    package var rowCount: Int {
+        lists.reduce(queues.value?.items.count ?? 0) { $0 + ($1.value.value.map($1.key.rowCount) ?? 0) }
+    }
+
+    /// Whether the operator has switched the broker's statistics off.
+    package var areStatisticsOff: Bool { overview.value?.statisticsDisabled == true }
+
+    /// Whether faults can be injected into the endpoint's nodes and links.
+    package var injectsFaults: Bool { capabilities?.injectsFaults == true }
+
+    /// Whether the endpoint records a timeline of its cluster itself.
+    package var recordsTimeline: Bool { capabilities?.recordsTimeline == true }
+
+    /// Short for `clusterLog.cluster`.
+    package var cluster: Cluster { clusterLog.cluster }
+
+    /// The releases that the nodes run, sorted as texts; more than one during an upgrade.
+    package var releases: [String] { Set((nodes.value ?? []).compactMap(\.version)).sorted() }
+}
+
+/// Which part of a list is loaded.
+package struct ListScope: Hashable, Sendable {
+    /// Items loaded.
+    package var loaded: Int
+    /// Items that pass the filter.
+    package var filtered: Int
+    /// Items without the filter.
+    package var total: Int
+
+    /// Whether all that passes the filter is loaded.
+    package var isWhole: Bool { loaded >= filtered }
+
+    /// Creates a scope from its three counts.
+    package init(loaded: Int, filtered: Int, total: Int) {
+        self.loaded = loaded
+        self.filtered = filtered
+        self.total = total
+    }
+
+}
+
+extension Page {
+    /// Which part of its list is loaded: the console can sort and filter only that part.
+    package var scope: ListScope { ListScope(loaded: itemCount, filtered: filteredCount, total: totalCount) }
+}

@@ -1,0 +1,80 @@
+package import WarrenManagementModel
+
+/// The figures of one broker that fit on a line.
+package struct BrokerSummary: Sendable {
+    /// The address of the endpoint that answered.
+    package var endpoint: String
+    /// What the broker is.
+    package var capabilities: EndpointCapabilities
+    /// Totals and rates of the broker.
+    package var overview: Overview
+    /// Nil if this user may not see the nodes.
+    package var nodes: [NodeInfo]?
+
+    /// A summary from its parts.
+    package init(endpoint: String, capabilities: EndpointCapabilities, overview: Overview, nodes: [NodeInfo]?) {
+        self.endpoint = endpoint
+        self.capabilities = capabilities
+        self.overview = overview
+        self.nodes = nodes
+    }
+}
+
+/// Reads one summary after another. Unlike ``PollingClient`` the reader asks for no list of queues, so the summary of a
+/// big broker stays cheap.
+package struct BrokerSummaryReader: Sendable {
+    /// The time between two summaries of a broker that answers fast.
+    package static let interval = PollingLimits.minRemoteListInterval
+
+    /// The endpoint that answered last is asked first.
+    private var place = 0
+    /// For the rates of a broker that gives only counters.
+    private var history = History()
+    /// How long the broker took for the figures of the last summary, without the login.
+    private var replyTime = Duration.zero
+    private let origin = ContinuousClock.now
+
+    /// A reader that has asked nothing yet.
+    package init() {}
+
+    /// Asks the first endpoint that answers.
+    ///
+    /// - Throws: A refusal, or the error of the last endpoint if none answers.
+    package mutating func read(_ endpoints: [PollingClient.Endpoint]) async throws(EndpointError) -> BrokerSummary {
+        var failure = EndpointError.unreachable("the broker", reason: "no address is known")
+        for _ in endpoints {
+            do throws(EndpointError) {
+                return try await read(from: endpoints[place % endpoints.count])
+            } catch let error where error.isUnanswered {
+                failure = error
+                place = (place + 1) % endpoints.count
+            }
+        }
+        throw failure
+    }
+
+    /// How long to wait after a summary. A slow broker is asked less often, and so is one that refuses
+    /// the user: fast attempts could lock the account.
+    package func pause(after result: Result<BrokerSummary, EndpointError>) -> Duration {
+        switch result {
+        case .success:
+            min(max(Self.interval, replyTime * PollingLimits.remoteListReplyShare), PollingLimits.maxInterval)
+        case .failure(let error): error.isUnanswered ? Self.interval : PollingLimits.refusedRetry
+        }
+    }
+
+    private mutating func read(from endpoint: PollingClient.Endpoint) async throws(EndpointError) -> BrokerSummary {
+        let capabilities = try await endpoint.capabilities()
+        let start = ContinuousClock.now
+        defer { replyTime = .now - start }
+        let overview = history.record(try await endpoint.overview(), at: origin.duration(to: .now))
+        var summary = BrokerSummary(
+            endpoint: endpoint.address, capabilities: capabilities, overview: overview, nodes: nil)
+        do throws(EndpointError) {
+            summary.nodes = try await endpoint.nodes()
+        } catch .forbidden {
+            // Without the tag 'monitoring' the user still sees the totals.
+        }
+        return summary
+    }
+}

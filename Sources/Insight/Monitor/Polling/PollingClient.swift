@@ -1,0 +1,155 @@
+import Foundation
+import Synchronization
+package import WarrenDrillModel
+package import WarrenManagementModel
+
+/// Polls the first endpoint that answers, keeps a ``MonitorState`` up to date and publishes each new state.
+///
+/// ```swift
+/// let client = PollingClient(endpoints: [endpoint]) { state in show(state) }
+/// let task = Task { await client.run() }
+/// client.send(.list(QueuePageRequest(sort: .messagesReady, descending: true)))
+/// …
+/// task.cancel()
+/// await task.value
+/// ```
+///
+/// Commands may come from any thread and return at once. The callback is called on one task at a time, in order,
+/// and should only pass the state on.
+package final class PollingClient: Sendable {
+    /// An endpoint that the console can read and change.
+    package typealias Endpoint = any Inspecting & Administering
+
+    private let endpoints: [Endpoint]
+    private let publish: @Sendable (MonitorState) -> Void
+    private let initial: MonitorCore
+    private let events: AsyncStream<MonitorCore.Event>
+    private let inbox: AsyncStream<MonitorCore.Event>.Continuation
+    private let current = Mutex(0)
+    private let latestFocus = Mutex(Focus())
+    /// One reader for each endpoint.
+    private let timelines: [TimelineReader]
+
+    /// The probe that was started last, which may be about to end.
+    private let probing: Mutex<Task<Void, Never>?> = Mutex(nil)
+
+    private let origin = ContinuousClock.now
+
+    /// A client that polls nothing until ``run()``. There must be at least one endpoint; the first is tried first.
+    /// Without `countsQueues`, the broker makes the page of queues however many there are: see ``CountedQueues``.
+    /// Without `asksNodes`, the state of the nodes comes only from their list. Without `diagnosis`,
+    /// ``MonitorState/problems`` stays empty.
+    package init(
+        endpoints: [Endpoint], interval: Duration = PollingLimits.defaultInterval,
+        visible: Set<Resource> = [.overview, .nodes, .queues],
+        queues: QueuePageRequest = QueuePageRequest(), countsQueues: Bool = true, asksNodes: Bool = true,
+        diagnosis: DiagnosisOptions? = nil,
+        publish: @escaping @Sendable (MonitorState) -> Void
+    ) {
+        self.endpoints = endpoints
+        self.publish = publish
+        timelines = endpoints.map { _ in TimelineReader() }
+        var core = MonitorCore(
+            addresses: endpoints.map(\.address), interval: interval, visible: visible, queues: queues,
+            wallClock: Date().timeIntervalSince1970)
+        core.counting.isAllowed = countsQueues
+        core.mayAskNodes = asksNodes && endpoints.allSatisfy { $0 is any NodeAsking }
+        if let diagnosis { core.beginDiagnosis(diagnosis) }
+        initial = core
+        (events, inbox) = AsyncStream.makeStream()
+    }
+
+    /// The endpoint in use, for changes and for reading an object again before a change.
+    package var endpoint: Endpoint { endpoints[current.withLock { $0 }] }
+
+    /// The monitor's time, from which ages are computed: see ``Sample/age(at:)``.
+    package var now: Duration { origin.duration(to: .now) }
+
+    /// Queues a command. Its outcome shows in the published states.
+    package func send(_ command: MonitorCommand) {
+        if case .focus(let focus) = command { latestFocus.withLock { $0 = focus } }
+        inbox.yield(.command(command))
+    }
+
+    /// Starts a probe with a name, or with nil only ends the running one. Returns after the old probe has ended.
+    package func probe(_ probe: (any ConfirmProbing)?, named name: QueueID?) async {
+        let (inbox, origin) = (inbox, origin)
+        let old = probing.withLock { task in
+            let old = task
+            old?.cancel()
+            task = Task {
+                // A probe deletes its queues when it ends, and the next probe may use the same names.
+                await old?.value
+                guard let probe, let name else { return }
+                await probe.run(name, origin: origin) { inbox.yield(.probed($0)) }
+            }
+            return old
+        }
+        await old?.value
+    }
+
+    /// Polls until the task is cancelled; returns when every request has ended. To be called once.
+    package func run() async {
+        await withDiscardingTaskGroup { group in
+            var core = initial
+            var timers: (poller: Task<Void, Never>?, nodes: Task<Void, Never>?, held: Task<Void, Never>?)
+            var (nodesWake, publisher) = (Duration.zero, Publisher())
+            inbox.yield(.started)
+            for await event in events {
+                // Filtering all queues may take longer than typing the next letter.
+                if case .command(.focus(let focus)) = event, focus != latestFocus.withLock({ $0 }) { continue }
+                let before = core.urgent
+                let actions = core.apply(event, at: now)
+                current.withLock { $0 = core.poller.endpoint }
+                for action in actions {
+                    switch action {
+                    case .fetch(let request): group.addTask { await self.fetch(request) }
+                    case .keep: break
+                    case .wake(let time):
+                        timers.poller?.cancel()
+                        timers.poller = wakeTask(at: time)
+                    case .ask(let question):
+                        group.addTask { [endpoints, inbox] in
+                            inbox.yield(.heard(question, await question.ask(endpoints[question.endpoint])))
+                        }
+                    case .wakeNodes(let time):
+                        guard time < nodesWake || nodesWake <= core.state.time else { break }
+                        timers.nodes?.cancel()
+                        (timers.nodes, nodesWake) = (wakeTask(at: time), time)
+                    }
+                }
+                switch publisher.decide(after: event, core, isUrgent: core.urgent != before) {
+                case .publish:
+                    timers.held.take()?.cancel()
+                    publish(core.state)
+                case .hold(let time): timers.held = wakeTask(at: time)
+                case .skip: break
+                }
+            }
+            timers.poller?.cancel()
+            timers.nodes?.cancel()
+            timers.held?.cancel()
+            group.cancelAll()
+        }
+    }
+
+    private func wakeTask(at time: Duration) -> Task<Void, Never> {
+        let deadline = origin + time
+        return Task { [inbox] in
+            // A cancelled timer was replaced by another one: do not wake.
+            guard (try? await Task.sleep(until: deadline, clock: .continuous)) != nil else { return }
+            inbox.yield(.woken)
+        }
+    }
+
+    private func fetch(_ request: Poller.Request) async {
+        let call = Query.Call(
+            endpoint: endpoints[request.endpoint], timeline: timelines[request.endpoint],
+            sinceKept: request.keptFrom.map { now - $0 }, now: { [origin] in origin.duration(to: .now) })
+        do throws(EndpointError) {
+            inbox.yield(.finished(request.id, .success(try await request.query.fetch(call))))
+        } catch {
+            inbox.yield(.finished(request.id, .failure(error)))
+        }
+    }
+}

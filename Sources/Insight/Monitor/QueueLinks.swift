@@ -1,0 +1,52 @@
+package import WarrenManagementModel
+
+/// The AMQP 1.0 links that consume a queue. The queue does not name their clients, so the connections are searched.
+package struct QueueLinks: Hashable, Sendable {
+    /// At most this many connections are asked for their sessions: each one is a request.
+    package static let maxConnections = 20
+
+    /// A link with its client.
+    package struct Found: Hashable, Sendable {
+        /// The client's connection.
+        package var connection: ConnectionInfo
+        package var link: SessionInfo.Link
+    }
+
+    /// The links that were found.
+    package var found: [Found] = []
+    /// Whether connections were left out of the search.
+    package var isPartial = false
+    /// Why the search has ended early.
+    package var error: EndpointError?
+
+    /// Searches the AMQP 1.0 connections of the queue's vhost.
+    static func search(_ endpoint: any Inspecting, for queue: QueueID) async -> QueueLinks {
+        var links = QueueLinks()
+        do throws(EndpointError) {
+            let page = try await endpoint.connections(ListRequest(vhost: queue.vhost))
+            let connections = page.items.filter(\.hasSessions)
+            links.isPartial = !page.isWhole || connections.count > maxConnections
+            for connection in connections.prefix(maxConnections) {
+                do throws(EndpointError) {
+                    links.found += try await endpoint.sessions(of: connection.name).flatMap(\.outgoing)
+                        .filter { $0.queue === queue.name }.map { Found(connection: connection, link: $0) }
+                } catch .notFound {
+                    // The connection has closed since it was listed.
+                }
+            }
+        } catch {
+            links.error = error
+        }
+        return links
+    }
+}
+
+extension Inspecting {
+    /// The sessions of an AMQP 1.0 connection. Throws if the endpoint shows none.
+    func sessions(of connection: String) async throws(EndpointError) -> [SessionInfo] {
+        guard let endpoint = self as? any SessionInspecting else {
+            throw .refused("the sessions", reason: "\(address) shows none")
+        }
+        return try await endpoint.sessions(connection: connection)
+    }
+}

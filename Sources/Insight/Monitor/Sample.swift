@@ -1,0 +1,51 @@
+package import WarrenManagementModel
+
+/// The last answer for one resource, with its age and the last error.
+package struct Sample<Value: Sendable>: Sendable {
+    /// The answer; `nil` before the first.
+    package var value: Value?
+    /// When the answer came, in the monitor's time.
+    package var sampledAt: Duration?
+    /// True once two refreshes were missed: show the answer dimmed.
+    package var isStale = false
+    /// Why the last attempt failed; `nil` once one succeeds.
+    package var error: EndpointError?
+    /// How often the resource is polled at present.
+    package var interval: Duration = PollingLimits.defaultInterval
+
+    /// Creates a sample, by default without an answer.
+    package init(
+        value: Value? = nil, sampledAt: Duration? = nil, isStale: Bool = false, error: EndpointError? = nil
+    ) {
+        self.value = value
+        self.sampledAt = sampledAt
+        self.isStale = isStale
+        self.error = error
+    }
+
+    /// The sample with another form of its answer.
+    package func map<Other>(_ transform: (Value) -> Other?) -> Sample<Other> {
+        var other = Sample<Other>(value: value.flatMap(transform), sampledAt: sampledAt, isStale: isStale, error: error)
+        other.interval = interval
+        return other
+    }
+
+    /// The sample without its answer, but for whether there is one. Setting it can only drop the answer.
+    var outline: Sample<Void> {
+        get { map { _ in } }
+        set { self = newValue.map { value } }
+    }
+
+    /// The answer and its time, unless an earlier sample had it already.
+    package func news(since earlier: Sample?) -> (value: Value, time: Duration)? {
+        guard let value, let sampledAt, sampledAt != earlier?.sampledAt else { return nil }
+        return (value, sampledAt)
+    }
+
+    /// How old the answer is at a time of the monitor's clock; `nil` before the first.
+    package func age(at now: Duration) -> Duration? {
+        sampledAt.map { max(.zero, now - $0) }
+    }
+}
+
+extension Sample: Equatable where Value: Equatable {}

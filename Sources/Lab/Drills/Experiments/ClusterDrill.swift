@@ -1,0 +1,86 @@
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+internal import WarrenDrillModel
+internal import WarrenManagementModel
+
+/// Classic queues in a cluster (RabbitMQ, "Clustering Guide").
+struct ClusterDrill {
+    let bench: DrillRun
+
+    private static let count = 100
+
+    func run() async throws {
+        try await bench.check(
+            "Every node knows every queue.",
+            did: "Declared a classic queue on each node, published through the next node, and counted through all.",
+            needs: [.nodes(2)], known)
+        try await bench.check(
+            "A classic queue's messages are only on its home node: they are away while it is down, and return with it.",
+            did:
+                "Had \(Self.count) messages confirmed, \(bench.crashed) the queue's node, published through another one, "
+                + "and started it again.",
+            needs: [.nodes(3), .crashes], isMain: true, homeLost)
+    }
+
+    private func known() async throws -> Outcome {
+        let nodes = bench.nodes
+        var table = DrillReport.Table(["declared on"] + nodes.map(\.name))
+        var found = 0
+        for node in nodes {
+            let queue = try await bench.declareQueue("on-\(node.place + 1)", on: node)
+            let next = nodes[(node.place + 1) % nodes.count]
+            try await bench.publisher(at: next).publishAndWait(0..<Self.count, to: .queue(queue))
+            var counts: [Int?] = []
+            for other in nodes { counts.append(try await bench.count(queue, at: other)) }
+            found += counts.count { $0 == Self.count }
+            table.rows.append([node.name] + counts.map { $0?.grouped ?? "404" })
+        }
+        return Outcome(
+            holds: found == nodes.count * nodes.count,
+            "\(found) of \(nodes.count * nodes.count) answers had all \(Self.count) messages.", table: table)
+    }
+
+    /// RabbitMQ 3.10 and Warren answer 404 at once for a queue whose node is down. RabbitMQ 4.3 waits for the node first.
+    private func answer(about queue: String, at node: DrillNode) async throws -> (isThere: Bool, words: String) {
+        let (client, limit) = (try await bench.connect(to: node), Duration.seconds(5))
+        do {
+            try await client.call(QueueDeclare(queue: queue, passive: true), within: limit)
+            return (true, "still had the queue")
+        } catch ClientError.refused(let code, _) {
+            return (false, "answered \(code) for the queue")
+        } catch ClientError.unreachable {
+            return (false, "gave no answer about the queue within \(limit.words)")
+        }
+    }
+
+    private func homeLost() async throws -> Outcome {
+        let queue = try await bench.declareQueue("home", on: bench.last)
+        let home = try await bench.home(of: queue, declaredOn: bench.last)
+        let exchange = try await bench.declareExchange("home", to: [queue])
+        try await bench.publisher(at: home).fill(0..<Self.count, to: .init(exchange: exchange))
+        try await bench.crash(home)
+        let other = bench.running[0]
+        let meanwhile = try await answer(about: queue, at: other)
+        let client = try await bench.publisher(at: other)
+        let mandatory = try await client.publishAndWait(100..<110, to: .init(exchange: exchange))
+        let plain = try await client.publishAndWait(110..<120, to: .init(exchange: exchange, isMandatory: false))
+        try await bench.restartAll()
+        let back = Set(try await bench.drain(queue, at: other))
+        func lost(_ answers: [DrillClient.Answer]) -> Int {
+            answers.count { $0.kind == .confirmed && !back.contains($0.number) }
+        }
+        func row(_ name: String, _ answers: [DrillClient.Answer]) -> [String] {
+            [name] + [answers.confirmed, answers.refused, answers.returned, lost(answers)].map(\.grouped)
+        }
+        let old = back.count { $0 < Self.count }
+        return Outcome(
+            holds: !meanwhile.isThere && old == Self.count && lost(mandatory) == 0,
+            "Meanwhile \(other.name) \(meanwhile.words). After the restart \(old) "
+                + "of \(Self.count) were back."
+                + (lost(plain) > 0 ? " Publishes without mandatory were confirmed and lost." : ""),
+            figures: ["back": old, "confirmed_and_lost": lost(mandatory) + lost(plain)],
+            table: DrillReport.Table(
+                ["published meanwhile", "ack", "nack", "returned", "acked and lost"],
+                rows: [row("with mandatory", mandatory), row("without", plain)]))
+    }
+}

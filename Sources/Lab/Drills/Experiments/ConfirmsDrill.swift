@@ -1,0 +1,131 @@
+internal import WarrenAMQP
+internal import WarrenDrillModel
+internal import WarrenManagementModel
+
+/// Publisher confirms (RabbitMQ, "Consumer Acknowledgements and Publisher Confirms").
+struct ConfirmsDrill {
+    let bench: DrillRun
+
+    func run() async throws {
+        try await bench.check(
+            "A message is confirmed only when all its queues have it.",
+            did:
+                "Published 100 transient and 100 persistent messages one by one to two queues, and counted after each confirm.",
+            queued)
+        try await bench.check(
+            "A persistent message is confirmed only when it is written.",
+            did: "Published with confirms, \(bench.crashed) the queue's node meanwhile, and started it again.",
+            needs: [.crashes], stored)
+        try await bench.check(
+            "A queue that refuses a message answers with a nack.",
+            did: "Published 15 messages to a queue that takes 10 (overflow reject-publish).", refusal)
+        try await bench.check(
+            "A message that reaches no queue is confirmed too; only mandatory brings it back.",
+            did: "Published 10 messages without mandatory and 10 with it to an exchange without bindings.", unroutable)
+        try await bench.check(
+            "A publisher that sends unconfirmed messages again loses nothing, but may make duplicates.",
+            did: "Cut the publisher's connection five times while confirms were under way.", resending)
+        try await bench.check(
+            "What does waiting for confirms cost?",
+            did: "Measured persistent messages a second with three ways to wait for confirms.", rates)
+    }
+
+    private func queued() async throws -> Outcome {
+        let queues = [
+            try await bench.declareQueue("near", on: bench.first), try await bench.declareQueue("far", on: bench.last),
+        ]
+        let exchange = try await bench.declareExchange("both", to: queues)
+        let (client, witness) = (try await bench.publisher(at: bench.first), try await bench.connect(to: bench.last))
+        var (early, waits): (Int, [Duration]) = (0, [])
+        for number in 0..<200 {
+            let answers = try await client.publishAndWait(
+                [number], to: .init(exchange: exchange, isPersistent: number >= 100))
+            waits += answers.map(\.waited)
+            for queue in queues where try await witness.count(queue) <= number { early += 1 }
+        }
+        let (transient, persistent) = (waits[..<100].sorted()[50], waits[100...].sorted()[50])
+        var outcome = Outcome(
+            holds: early == 0,
+            "\(early) confirms came before the message was in a queue. The median confirm took \(transient.words) for "
+                + "transient messages and \(persistent.words) for persistent ones.", figures: ["early": early])
+        (outcome.figures["transient_ms"], outcome.figures["persistent_ms"]) = (
+            transient.milliseconds, persistent.milliseconds
+        )
+        return outcome
+    }
+
+    private func stored() async throws -> Outcome {
+        let queue = try await bench.declareQueue("stored", on: bench.last)
+        let home = try await bench.home(of: queue, declaredOn: bench.last)
+        let traffic = Traffic(bench, queue: queue)
+        var before = 0
+        try await traffic.run(publishers: [home]) {
+            try await traffic.waitForConfirms(1000)
+            try await bench.crash(home)
+            before = traffic.books.confirmed
+            try await bench.restartAll()
+        }
+        let lost = traffic.books.missing
+        let limit =
+            bench.target.control?.cutsPower == true ? "" : " Only a crash of the whole machine tests the disk itself."
+        return Outcome(
+            holds: lost == 0,
+            "\(before.grouped) messages were confirmed before the crash; \(lost.grouped) were lost.\(limit)",
+            figures: ["confirmed": before, "lost": lost])
+    }
+
+    private func refusal() async throws -> Outcome {
+        let limit: FieldTable = ["x-max-length": .int32(10), "x-overflow": .string("reject-publish")]
+        let queue = try await bench.declareQueue("full", on: bench.first, FieldTable.classic.with(limit))
+        let client = try await bench.publisher(at: bench.first)
+        let answers = try await client.publishAndWait(0..<15, to: .queue(queue))
+        let count = try await client.count(queue)
+        return Outcome(
+            holds: (answers.confirmed, answers.refused, count) == (10, 5, 10),
+            "\(answers.confirmed) acks and \(answers.refused) nacks came; the queue has \(count) messages.")
+    }
+
+    private func unroutable() async throws -> Outcome {
+        let exchange = try await bench.declareExchange("unbound", to: [])
+        let client = try await bench.publisher(at: bench.first)
+        let plain = try await client.publishAndWait(0..<10, to: .init(exchange: exchange, isMandatory: false))
+        let mandatory = try await client.publishAndWait(10..<20, to: .init(exchange: exchange))
+        return Outcome(
+            holds: plain.confirmed == 10 && mandatory.returned == 10,
+            "Without mandatory \(plain.confirmed) were confirmed and dropped without a sign. With it \(mandatory.returned) "
+                + "came back before their confirm.")
+    }
+
+    private func resending() async throws -> Outcome {
+        let traffic = Traffic(bench, queue: try await bench.declareQueue("resent", on: bench.first))
+        try await traffic.run(publishers: [bench.first]) {
+            for _ in 0..<5 {
+                try await traffic.waitForConfirms(200)
+                try await traffic.crash(.publisher)
+            }
+        }
+        let books = traffic.books
+        return Outcome(
+            holds: books.delivered == books.sent,
+            "\(books.sent.grouped) sent, \(books.resent.grouped) sent again, \(books.missing.grouped) lost, "
+                + "\(books.duplicated.grouped) in the queue twice.",
+            figures: [
+                "sent": books.sent, "resent": books.resent, "lost": books.missing, "duplicated": books.duplicated,
+            ])
+    }
+
+    private func rates() async throws -> Outcome {
+        let ways = [
+            ("one by one", "single", try await bench.rate(confirmingBatchesOf: 1)),
+            ("batches of 100", "batches", try await bench.rate(confirmingBatchesOf: 100)),
+            ("asynchronously", "asynchronous", try await bench.asynchronousRate()),
+        ]
+        let single = ways[0].2
+        return Outcome(
+            measured: "Asynchronous confirms are \((ways[2].2 / single).rough) times as fast.",
+            figures: Dictionary(uniqueKeysWithValues: ways.map { ("\($1)_per_second", $2.whole) }),
+            table: DrillReport.Table(
+                ["confirms", "messages/s", "faster by"],
+                rows: ways.map { [$0, $2.whole.grouped, "\(($2 / single).rough)×"] }, bars: ways.map(\.2)))
+    }
+}

@@ -1,0 +1,156 @@
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+internal import WarrenDrillModel
+internal import WarrenManagementModel
+
+/// What a restart keeps (RabbitMQ, "Queues": durability), and what a durable queue drops without one.
+struct DurabilityDrill {
+    let bench: DrillRun
+
+    /// Messages in each case.
+    private static let count = 10
+
+    func run() async throws {
+        try await bench.check(
+            "A message survives a restart if it is persistent and its queue is durable.",
+            did:
+                "Had \(Self.count) messages confirmed in each of 8 cases, \(bench.crashed) each given node, and started them again.",
+            needs: [.crashes], isMain: true, restart)
+        try await bench.check(
+            "A durable queue drops confirmed messages by its own rules, unless a dead-letter queue takes them.",
+            did: "Had \(Self.count) persistent messages confirmed in durable queues with different settings.", rules)
+    }
+
+    // MARK: Restart
+
+    private struct Case {
+        let isExchangeDurable: Bool
+        let isQueueDurable: Bool
+        let isPersistent: Bool
+        /// Nil if the broker refuses transient queues, as RabbitMQ 4.3 may.
+        var names: (exchange: String, queue: String)?
+    }
+
+    private func prepare(_ number: Int) async throws -> Case {
+        var one = Case(
+            isExchangeDurable: number & 4 == 0, isQueueDurable: number & 2 == 0, isPersistent: number & 1 == 0)
+        let queue: String
+        do {
+            queue = try await bench.declareQueue("case-\(number)", on: bench.first, isDurable: one.isQueueDurable)
+        } catch ClientError.refused(_, let text) where !one.isQueueDurable && text.contains("transient_nonexcl_queues")
+        {
+            return one
+        }
+        let exchange = try await bench.declareExchange("case-\(number)", to: [queue], isDurable: one.isExchangeDurable)
+        try await bench.publisher(at: bench.first)
+            .fill(0..<Self.count, to: .init(exchange: exchange, isPersistent: one.isPersistent))
+        one.names = (exchange, queue)
+        return one
+    }
+
+    private func restart() async throws -> Outcome {
+        var cases: [Case] = []
+        for number in 0..<8 { cases.append(try await prepare(number)) }
+        for node in bench.nodes.reversed() { try await bench.crash(node) }
+        try await bench.restartAll()
+        var table = DrillReport.Table(["exchange", "queue", "message", "what came back"])
+        var (lost, extra) = (0, 0)
+        for one in cases {
+            var back = "refused: no transient queues"
+            if let names = one.names {
+                let (hasExchange, count, isBound) = try await look(names.exchange, names.queue, one.isQueueDurable)
+                let found = [hasExchange, count != nil, isBound, count ?? 0 > 0]
+                let promised = [
+                    one.isExchangeDurable, one.isQueueDurable, one.isExchangeDurable && one.isQueueDurable,
+                    one.isQueueDurable && one.isPersistent,
+                ]
+                lost +=
+                    zip(promised, found).count { $0 && !$1 } + (promised[3] && found[3] && count != Self.count ? 1 : 0)
+                extra += zip(promised, found).count { !$0 && $1 }
+                let things = zip(["exchange", "queue", "binding", (count ?? 0).counting("message")], found).filter(\.1)
+                    .map(\.0)
+                back = things.isEmpty ? "nothing" : things.joined(separator: ", ")
+            }
+            func word(_ isKept: Bool, _ kept: String = "durable") -> String { isKept ? kept : "transient" }
+            table.rows.append([
+                word(one.isExchangeDurable), word(one.isQueueDurable), word(one.isPersistent, "persistent"), back,
+            ])
+        }
+        return Outcome(
+            holds: lost == 0,
+            (lost == 0 ? "Everything durable came back." : "\(lost.counting("durable thing")) did not come back.")
+                + (extra == 0 ? " Nothing transient did." : " So did some transient things; do not rely on that."),
+            figures: ["lost": lost, "transient_kept": extra], table: table)
+    }
+
+    /// Whether the exchange exists, how many messages the queue has, and whether a new message gets there.
+    private func look(_ exchange: String, _ queue: String, _ isDurable: Bool) async throws -> (Bool, Int?, Bool) {
+        var count = try await bench.count(queue, at: bench.first)
+        if count == nil, isDurable {
+            // A node accepts clients before all its queues have started. If this one never does, it counts as lost.
+            count = try? await bench.wait(for: "a queue", within: .seconds(10)) {
+                try await bench.count(queue, at: bench.first)
+            }
+            try Task.checkCancellation()
+        }
+        let client = try await bench.publisher(at: bench.first)
+        do {
+            try await client.call(ExchangeDeclare(exchange: exchange, passive: true))
+        } catch ClientError.refused(code: 404, _) {
+            return (false, count, false)
+        }
+        return (true, count, try await client.publishAndWait([0], to: .init(exchange: exchange)).confirmed == 1)
+    }
+
+    // MARK: Rules of queues
+
+    private func rules() async throws -> Outcome {
+        let dead = try await bench.declareQueue("dead", on: bench.first)
+        let (unbound, working) = (
+            try await bench.declareExchange("unbound", to: []), try await bench.declareExchange("dead", to: [dead])
+        )
+        func expiring(to exchange: String) -> FieldTable {
+            ["x-message-ttl": .int32(100), "x-dead-letter-exchange": .string(exchange)]
+        }
+        // The messages that RabbitMQ's guides leave in the queue, or nil for no queue; and those in the dead-letter queue.
+        let cases: [(words: String, arguments: FieldTable, kept: Int?, dead: Int)] = [
+            ("no limit", [:], Self.count, 0),
+            ("max-length 4", ["x-max-length": .int32(4)], 4, 0),
+            ("auto-delete, its consumer leaves", [:], nil, 0),
+            ("expires after 2 s", ["x-expires": .int32(2000)], nil, 0),
+            ("TTL 0.1 s", ["x-message-ttl": .int32(100)], 0, 0),
+            ("TTL, dead-letter exchange is missing", expiring(to: bench.prefix + "missing"), 0, 0),
+            ("TTL, dead-letter exchange is unbound", expiring(to: unbound), 0, 0),
+            ("TTL, dead-letters to itself", expiring(to: ""), 0, 0),
+            ("TTL, dead-letter queue", expiring(to: working), 0, Self.count),
+        ]
+        var table = DrillReport.Table(["queue", "kept", "dead letters", "lost"])
+        var wrong: [String] = []
+        for (number, one) in cases.enumerated() {
+            let kept = try await keptMessages(
+                "rule-\(number)", one.arguments, isAutoDelete: number == 2, expected: one.kept)
+            let letters = try await bench.count(dead, at: bench.first, becoming: one.dead) ?? 0
+            if kept != one.kept || letters != one.dead { wrong.append(one.words) }
+            table.rows.append([one.words, "\(kept ?? 0)", "\(letters)", "\(Self.count - (kept ?? 0) - letters)"])
+        }
+        return Outcome(
+            holds: wrong.isEmpty,
+            wrong.isEmpty
+                ? "Each queue dropped what its settings say, and the publisher was told nothing."
+                : "These did not do what their settings say: \(wrong.joined(separator: "; ")).", table: table)
+    }
+
+    private func keptMessages(_ name: String, _ arguments: FieldTable, isAutoDelete: Bool, expected: Int?) async throws
+        -> Int?
+    {
+        let client = try await bench.publisher(at: bench.first)
+        let queue = try await bench.declareQueue(
+            name, on: bench.first, FieldTable.classic.with(arguments), isAutoDelete: isAutoDelete)
+        try await client.fill(0..<Self.count, to: .queue(queue))
+        if isAutoDelete { try await client.consume(queue, prefetch: 1, acks: .byHand) }
+        await client.close()
+        // Counting uses the queue, and would keep it from expiring.
+        if let unused = arguments["x-expires"]?.integer { try await Task.sleep(for: .milliseconds(unused) * 2) }
+        return try await bench.count(queue, at: bench.first, becoming: expected)
+    }
+}

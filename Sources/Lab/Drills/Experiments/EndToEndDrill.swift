@@ -1,0 +1,85 @@
+internal import WarrenAMQP
+internal import WarrenDrillModel
+internal import WarrenManagementModel
+
+/// Confirms, a quorum queue, manual acks and a prefetch together, under random crashes.
+struct EndToEndDrill {
+    let bench: DrillRun
+
+    func run() async throws {
+        let victims = bench.target.control == nil ? "publishers and consumers" : "nodes, publishers and consumers"
+        try await bench.check(
+            "With confirms, a quorum queue and manual acks, no confirmed message is lost.",
+            did: "Ran two publishers and two consumers for \(bench.options.duration.words), and crashed \(victims) at "
+                + "random (seed \(bench.options.seed)).", experiment)
+        guard bench.target.control == nil else { return }
+        try await bench.check(
+            "The same holds when nodes crash.", did: "Crashed nodes at random.", needs: [.crashes], experiment)
+    }
+
+    private func experiment() async throws -> Outcome {
+        let nodes = bench.nodes
+        // A consumer that crashes again and again must not use up RabbitMQ 4's delivery limit of 20.
+        let arguments = FieldTable.quorum(members: nodes.count).with(["x-delivery-limit": .int32(10_000)])
+        let queue = try await bench.declareQueue("orders", on: bench.last, arguments)
+        let traffic = Traffic(bench, queue: queue, exchange: try await bench.declareExchange("orders", to: [queue]))
+        try await bench.settle()
+        var crashes = (nodes: 0, publishers: 0, consumers: 0)
+        var told: String {
+            "\(crashes.nodes.counting("node")), \(crashes.publishers.counting("publisher")) and "
+                + "\(crashes.consumers.counting("consumer")) crashed."
+        }
+        try await traffic.run(publishers: [bench.first, bench.last], consumers: [nodes[nodes.count / 2], bench.last]) {
+            let end = ContinuousClock.now + bench.options.duration
+            // In rounds, so that even a short run has a crash of each kind.
+            repeat {
+                for victim in Victim.allCases where victim != .node || bench.target.control != nil {
+                    try await pause()
+                    switch victim {
+                    case .publisher:
+                        try await traffic.crash(.publisher)
+                        crashes.publishers += 1
+                    case .consumer:
+                        try await traffic.crash(.consumer)
+                        crashes.consumers += 1
+                    case .node:
+                        try await crashNodes(counting: &crashes.nodes)
+                        try await traffic.waitForConfirms(100)
+                    }
+                    bench.tell(
+                        "\(max(.zero, end - .now).words) left, seed \(bench.options.seed). \(told) \(traffic.books.confirmed.grouped) confirmed."
+                    )
+                }
+            } while .now < end
+        }
+        let books = traffic.books
+        let counts = [
+            ("sent", books.sent), ("confirmed", books.confirmed), ("delivered", books.delivered),
+            ("lost", books.missing),
+            ("delivered twice", books.duplicated),
+        ]
+        var figures = Dictionary(uniqueKeysWithValues: counts.map { ($0.replacing(" ", with: "_"), $1) })
+        (figures["node_crashes"], figures["client_crashes"]) = (crashes.nodes, crashes.publishers + crashes.consumers)
+        return Outcome(
+            holds: books.missing == 0,
+            "\(told) \(books.missing.grouped) lost; the longest time without a confirm was \(books.longestPause.words).",
+            figures: figures,
+            table: DrillReport.Table(
+                ["messages", "count"], rows: counts.map { [$0, $1.grouped] }, bars: counts.map { Double($0.1) }))
+    }
+
+    private enum Victim: CaseIterable { case publisher, consumer, node }
+
+    private func pause() async throws { try await Task.sleep(for: .milliseconds(bench.random(in: 100...1200))) }
+
+    /// Crashes one node, and every fourth time a second one while the first is down.
+    private func crashNodes(counting count: inout Int) async throws {
+        for _ in 0..<min(bench.nodes.count, bench.random(in: 1...4) == 1 ? 2 : 1) {
+            let running = bench.running
+            try await bench.crash(running[bench.random(in: 0...running.count - 1)])
+            count += 1
+            try await pause()
+        }
+        try await bench.restartAll()
+    }
+}

@@ -1,0 +1,60 @@
+internal import WarrenManagementModel
+
+/// Mirrored classic queues (RabbitMQ 3, "Classic Queue Mirroring").
+struct MirroredDrill {
+    let bench: DrillRun
+
+    /// Messages from before the mirror was added, and from after it.
+    private static let (older, newer) = (1000, 500)
+    private static let needs: [DrillRun.Precondition] = [.management, .nodes(3), .crashes]
+
+    func run() async throws {
+        try await bench.check(
+            "A mirror in sync loses nothing.",
+            did: "Mirrored a queue with \(Self.older.grouped) messages, waited until the mirrors had them, added "
+                + "\(Self.newer), and \(bench.crashed) the leader.", needs: Self.needs
+        ) {
+            let (old, new) = try await failOver("synced", ["ha-sync-mode": "automatic"])
+            return Outcome(holds: old == 0 && new == 0, words(old, new), figures: ["lost": old + new])
+        }
+        try await bench.check(
+            "A mirror that is promoted out of sync loses the messages from before it joined.",
+            did: "Did the same with ha-sync-mode manual and ha-promote-on-failure always, RabbitMQ's defaults.",
+            needs: Self.needs
+        ) {
+            let (old, new) = try await failOver(
+                "unsynced", ["ha-sync-mode": "manual", "ha-promote-on-failure": "always"])
+            return Outcome(holds: old == Self.older && new == 0, words(old, new), figures: ["lost": old + new])
+        }
+    }
+
+    private func words(_ old: Int, _ new: Int) -> String {
+        "The new leader lacked \(old.grouped) of the \(Self.older.grouped) older messages, and \(new) of the "
+            + "\(Self.newer) newer ones. All had been confirmed."
+    }
+
+    /// Returns how many of the older and of the newer messages were lost.
+    private func failOver(_ name: String, _ settings: [String: JSONValue]) async throws -> (older: Int, newer: Int) {
+        let broker = try await bench.manage { endpoint throws(EndpointError) in try await endpoint.capabilities() }
+        guard broker?.mirrorsQueues == true else {
+            throw DrillError.skipped("\(broker?.productTitle ?? "this broker") has no mirrored queues")
+        }
+        let queue = try await bench.declareQueue(name, on: bench.last)
+        let leader = try await bench.home(of: queue, declaredOn: bench.last)
+        let client = try await bench.publisher(at: leader)
+        try await client.fill(0..<Self.older, to: .queue(queue))
+        try await bench.setPolicy(settings.merging(["ha-mode": "all"]) { $1 }, for: queue)
+        let others = bench.nodes.count - 1
+        try await bench.wait(for: "the mirrors") {
+            let info = try await bench.describe(queue)
+            let ready = settings["ha-sync-mode"] == "automatic" ? info?.synchronisedMirrors : info?.mirrors
+            return ready?.count ?? 0 >= others ? true : nil
+        }
+        try await client.fill(Self.older..<Self.older + Self.newer, to: .queue(queue))
+        try await bench.crash(leader)
+        let found = Set(try await bench.drain(queue, at: bench.running[0]))
+        try await bench.restartAll()
+        let old = found.count { $0 < Self.older }
+        return (Self.older - old, Self.newer - (found.count - old))
+    }
+}

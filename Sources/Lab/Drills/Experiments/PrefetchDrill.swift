@@ -1,0 +1,120 @@
+internal import WarrenAMQP
+internal import WarrenDrillModel
+internal import WarrenManagementModel
+
+/// `basic.qos` (RabbitMQ, "Consumer Prefetch").
+struct PrefetchDrill {
+    let bench: DrillRun
+
+    /// The prefetches that are measured; 0 is no limit.
+    private static let sizes = [1, 10, 100, 1000, 0]
+    /// The share of the best rate that is good enough.
+    private static let enough = 0.95
+
+    func run() async throws {
+        try await bench.check(
+            "A consumer gets no more than its prefetch until it acknowledges.",
+            did: "Consumed 100 messages with a prefetch of 10, and acknowledged the first 3.", limit)
+        try await bench.check(
+            "Which prefetch is large enough?",
+            did: "Emptied a backlog three times with each prefetch, with an ack for each message, and took the median.",
+            curve)
+        try await bench.check(
+            "Without a prefetch, a backlog moves into the memory of a slow consumer.",
+            did: "Attached a consumer that is still at its first message to 10,000 messages of 1 kB.", memory)
+    }
+
+    private func limit() async throws -> Outcome {
+        let queue = try await bench.declareQueue("limit", on: bench.first)
+        try await bench.publisher(at: bench.first).fill(0..<100, to: .queue(queue))
+        let consumer = try await bench.connect(to: bench.first)
+        try await consumer.consume(queue, prefetch: 10, acks: .byHand)
+        let first = try await held(by: consumer, of: queue, atLeast: 10)
+        consumer.acknowledge(through: first[2])
+        let more = try await held(by: consumer, of: queue, atLeast: 3)
+        let ready = try await consumer.count(queue)
+        return Outcome(
+            holds: (first.count, more.count, ready) == (10, 3, 87),
+            "It got \(first.count), and after the acks \(more.count) more; \(ready) stayed in the queue.")
+    }
+
+    /// The new deliveries. The queue answers a question after the deliveries that it has sent before, so none is missed.
+    private func held(by consumer: DrillClient, of queue: String, atLeast count: Int) async throws -> [DrillClient
+        .Delivery]
+    {
+        let first = try await consumer.takeDeliveries(atLeast: count, waitingFor: "\(count) deliveries")
+        _ = try await consumer.count(queue)
+        return first + consumer.takeDeliveries()
+    }
+
+    private func curve() async throws -> Outcome {
+        let queue = try await bench.declareQueue("curve", on: bench.first)
+        let publisher = try await bench.publisher(at: bench.first)
+        let backlog = max(2000, (bench.options.measuring / .seconds(1) * 40_000).whole)
+        var samples = Self.sizes.map { _ in [Double]() }
+        // In turns, so that other work on the machine disturbs all sizes alike.
+        for round in 1...3 {
+            for (place, size) in Self.sizes.enumerated() {
+                bench.tell("Round \(round) of 3, prefetch \(Self.words(size)).")
+                let missing = max(0, backlog - (try await publisher.count(queue)))
+                try await publisher.fill(0..<missing, to: .init(key: queue, isPersistent: false))
+                samples[place].append(try await rate(of: queue, backlog: backlog, prefetch: size))
+            }
+        }
+        let rates = samples.map { $0.sorted()[1] }
+        let best = rates.max() ?? 0
+        let smallest = Self.sizes[rates.firstIndex { $0 >= best * Self.enough } ?? 0]
+        var figures = Dictionary(
+            uniqueKeysWithValues: zip(Self.sizes, rates).map { ("prefetch_\($0)_per_second", $1.whole) })
+        figures["smallest_good_prefetch"] = smallest
+        return Outcome(
+            measured: smallest == 0
+                ? "Even a prefetch of 1,000 stays below 95 % of the unlimited rate."
+                : "The smallest prefetch with 95 % of the best rate is \(smallest.grouped).",
+            figures: figures,
+            table: DrillReport.Table(
+                ["prefetch", "messages/s", "of the best"],
+                rows: zip(Self.sizes, rates).map {
+                    [Self.words($0), $1.whole.grouped, "\(($1 / best * 100).whole) %"]
+                }, bars: rates))
+    }
+
+    /// Deliveries a second, until the backlog is gone or the time is over.
+    private func rate(of queue: String, backlog: Int, prefetch: Int) async throws -> Double {
+        try await bench.briefly(at: bench.first) { consumer in
+            let begin = ContinuousClock.now
+            try await consumer.consume(queue, prefetch: prefetch, acks: .atOnce)
+            try await consumer.wait(for: "deliveries") {
+                $0.deliveries.count >= backlog || !$0.deliveries.isEmpty && .now - begin > bench.options.measuring / 2
+            }
+            let count = consumer.takeDeliveries().count
+            // The answer comes after the broker has handled the acks: without a limit they lag behind the deliveries.
+            _ = try await consumer.count(queue)
+            return Double(count) / ((.now - begin) / .seconds(1))
+        }
+    }
+
+    private func memory() async throws -> Outcome {
+        let (count, bytes) = (10_000, 1000)
+        var held: [Int] = []
+        for prefetch in [100, 0] {
+            let queue = try await bench.declareQueue("memory-\(prefetch)", on: bench.first)
+            try await bench.publisher(at: bench.first).fill(
+                0..<count, to: .init(key: queue, isPersistent: false, bodyBytes: bytes))
+            let consumer = try await bench.connect(to: bench.first)
+            try await consumer.consume(queue, prefetch: prefetch, acks: .byHand)
+            held.append(try await self.held(by: consumer, of: queue, atLeast: prefetch == 0 ? count : prefetch).count)
+        }
+        let megabytes = held.map { (Double($0 * bytes) / 1e6).rough }
+        return Outcome(
+            holds: held == [100, count],
+            "Its client had to keep \(megabytes[0]) MB of bodies with a prefetch, and \(megabytes[1]) MB without.",
+            figures: ["bytes_with_prefetch": held[0] * bytes, "bytes_without_prefetch": held[1] * bytes],
+            table: DrillReport.Table(
+                ["prefetch", "held", "bodies, MB"],
+                rows: (0..<2).map { [Self.words([100, 0][$0]), held[$0].grouped, megabytes[$0]] },
+                bars: held.map(Double.init)))
+    }
+
+    private static func words(_ prefetch: Int) -> String { prefetch == 0 ? "unlimited" : prefetch.grouped }
+}

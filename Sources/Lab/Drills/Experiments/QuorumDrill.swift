@@ -1,0 +1,160 @@
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+internal import WarrenDrillModel
+internal import WarrenManagementModel
+
+/// Quorum queues (RabbitMQ, "Quorum Queues").
+struct QuorumDrill {
+    let bench: DrillRun
+
+    private static let count = 500
+    /// How long a queue without a majority is watched.
+    private static let watch = Duration.seconds(5)
+    private static let needs: [DrillRun.Precondition] = [.nodes(3), .crashes]
+
+    func run() async throws {
+        try await bench.check(
+            "When the leader dies, another member leads, and nothing confirmed is lost.",
+            did: "Published with confirms through another node, and \(bench.crashed) the leader.", needs: Self.needs,
+            isMain: true, leaderDies)
+        try await bench.check(
+            "With a minority of its members down, the queue goes on.",
+            did: "First \(bench.crashed) as many members as the queue can spare, then published and consumed.",
+            needs: Self.needs, minority)
+        try await bench.check(
+            "With a majority down it stops: it confirms nothing, and loses nothing.",
+            did:
+                "Had \(Self.count) messages confirmed, \(bench.crashed) a majority, published 100 more, and started the "
+                + "nodes again.", needs: Self.needs, majority)
+        try await bench.check(
+            "A message that crashes its consumers is dropped at the delivery limit, unless it is dead-lettered.",
+            did: "Let consumers die on one message in queues with a delivery limit of 2.", poison)
+    }
+
+    /// A queue with a member on each node, and its leader.
+    private func declare(_ name: String, _ arguments: FieldTable = [:]) async throws -> (
+        queue: String, leader: DrillNode
+    ) {
+        guard bench.product != "LavinMQ" else { throw DrillError.skipped("LavinMQ has no quorum queues") }
+        let queue = try await bench.declareQueue(
+            name, on: bench.last, FieldTable.quorum(members: bench.nodes.count).with(arguments))
+        return (queue, try await bench.home(of: queue, declaredOn: bench.last))
+    }
+
+    /// Waits until the queue has all its members. A queue is declared as soon as a majority of them runs.
+    private func declareWhole(_ name: String) async throws -> (queue: String, leader: DrillNode) {
+        let (queue, leader) = try await declare(name)
+        try await bench.settle()
+        guard !bench.target.management.isEmpty else { return (queue, leader) }
+        let members = try await bench.wait(for: "the members of the queue") {
+            try await bench.describe(queue)?.online.flatMap { $0.count == bench.nodes.count ? $0 : nil }
+        }
+        if let stranger = Set(members).subtracting(bench.nodes.map(\.name)).min() {
+            throw DrillError.skipped("the broker has put a member on \(stranger), whose address was not given")
+        }
+        return (queue, leader)
+    }
+
+    private func leaderDies() async throws -> Outcome {
+        let (queue, leader) = try await declareWhole("leader")
+        let traffic = Traffic(bench, queue: queue)
+        try await traffic.run(publishers: Array(bench.nodes.filter { $0 != leader }.prefix(1))) {
+            try await traffic.waitForConfirms(Self.count)
+            traffic.beginOutage()
+            try await bench.crash(leader)
+            // More than were under way, so that the new leader has confirmed some.
+            try await traffic.waitForConfirms(2 * Self.count)
+        }
+        let books = traffic.books
+        return Outcome(
+            holds: books.missing == 0,
+            "Nothing was confirmed for \(books.longestPause.words). Of \(books.confirmed.grouped) confirmed messages "
+                + "\(books.missing.grouped) were lost, and \(books.duplicated.grouped) were in the queue twice.",
+            figures: [
+                "outage_ms": books.longestPause.milliseconds.whole, "confirmed": books.confirmed, "lost": books.missing,
+                "duplicated": books.duplicated,
+            ])
+    }
+
+    private func minority() async throws -> Outcome {
+        let (queue, _) = try await declareWhole("minority")
+        for node in bench.nodes.suffix((bench.nodes.count - 1) / 2) { try await bench.crash(node) }
+        let traffic = Traffic(bench, queue: queue)
+        try await traffic.run(publishers: [bench.first], consumers: [bench.running[1]]) {
+            try await traffic.waitForConfirms(Self.count)
+        }
+        let books = traffic.books
+        return Outcome(
+            holds: books.missing == 0,
+            "With \(bench.running.count) of \(bench.nodes.count) nodes, \(books.confirmed.grouped) were confirmed and "
+                + "\(books.delivered.grouped) delivered.",
+            figures: ["confirmed": books.confirmed, "lost": books.missing])
+    }
+
+    private func majority() async throws -> Outcome {
+        let (queue, _) = try await declareWhole("majority")
+        let client = try await bench.publisher(at: bench.first)
+        try await client.fill(0..<Self.count, to: .queue(queue))
+        for node in bench.nodes.suffix((bench.nodes.count + 1) / 2).reversed() { try await bench.crash(node) }
+        let left = bench.running.count
+        client.publish(Self.count..<Self.count + 100, to: .queue(queue))
+        let deadline = ContinuousClock.now + Self.watch
+        try await client.wait(for: "the end of the watch") {
+            $0.end != nil || $0.answers.count >= 100 || .now > deadline
+        }
+        let answers = client.takeAnswers()
+        let sign =
+            client.end != nil
+            ? "the broker closed the connection"
+            : answers.isEmpty
+                ? "no answer came for \(Self.watch.words)" : "\(answers.refused + answers.returned) were refused"
+        await client.crash()
+        try await bench.restartAll()
+        let back = Set(try await bench.drain(queue, at: bench.first)).count { $0 < Self.count }
+        return Outcome(
+            holds: answers.confirmed == 0 && back == Self.count,
+            "With \(left) of \(bench.nodes.count) nodes \(answers.confirmed) were confirmed; \(sign). After the restart "
+                + "\(back) of \(Self.count) were back.",
+            figures: ["confirmed_without_majority": answers.confirmed, "lost": Self.count - back])
+    }
+
+    private func poison() async throws -> Outcome {
+        let dead = try await declare("dead").queue
+        let keeping: FieldTable = [
+            "x-dead-letter-exchange": .string(""), "x-dead-letter-routing-key": .string(dead),
+            "x-dead-letter-strategy": .string("at-least-once"), "x-overflow": .string("reject-publish"),
+        ]
+        var table = DrillReport.Table(["queue", "deliveries", "kept", "dead letters"])
+        var holds = true
+        for (letters, (words, arguments)) in [
+            ("no dead-letter exchange", [:]), ("dead-letters at least once", keeping),
+        ].enumerated() {
+            let queue = try await declare("poison-\(letters)", arguments.with(["x-delivery-limit": .int32(2)])).queue
+            try await bench.publisher(at: bench.last).fill([0], to: .queue(queue))
+            let deliveries = try await crashConsumers(of: queue)
+            let kept = try await bench.drain(queue, at: bench.last).count
+            let found = try await bench.count(dead, at: bench.last, becoming: letters) ?? 0
+            holds = holds && (deliveries, kept, found) == (3, 0, letters)
+            table.rows.append([words] + [deliveries, kept, found].map(\.grouped))
+        }
+        return Outcome(
+            holds: holds,
+            holds ? "After the third crash the message left each queue." : "A queue did not do what its settings say.",
+            table: table)
+    }
+
+    /// Lets up to three consumers die with the message; returns how many got it.
+    private func crashConsumers(of queue: String) async throws -> Int {
+        for crashes in 0..<3 {
+            let consumer = try await bench.connect(to: bench.last)
+            try await consumer.consume(queue, prefetch: 1, acks: .byHand)
+            do {
+                try await consumer.wait(for: "a delivery", within: .seconds(10)) { !$0.deliveries.isEmpty }
+            } catch DrillError.late {
+                return crashes
+            }
+            await consumer.crash()
+        }
+        return 3
+    }
+}

@@ -1,0 +1,219 @@
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+internal import WarrenDrillModel
+internal import WarrenLoad
+internal import WarrenManagementModel
+
+/// `tx.commit` and `tx.rollback` (RabbitMQ, "Broker Semantics").
+struct TransactionsDrill {
+    let bench: DrillRun
+
+    /// Messages for each queue in one transaction.
+    private static let size = 100
+    /// Crashes during commits.
+    private static let crashes = 5
+
+    func run() async throws {
+        try await bench.check(
+            "A commit puts all messages into their queues, and none is there before.",
+            did: "Published \(Self.size) messages to each of three queues in one transaction.", commit)
+        try await bench.check(
+            "A rollback leaves no trace.",
+            did: "Published 10 messages and acknowledged 10 deliveries, rolled back, and committed nothing.", rollback)
+        try await bench.check(
+            "A commit is all or nothing when one queue is full.",
+            did: "Committed 10 messages to each of two queues; one takes 5 and refuses more.", fullQueue)
+        try await bench.check(
+            "A crash during a commit leaves all or nothing.",
+            did: "Committed to three queues without a pause, and \(bench.crashed) the client's node, up to "
+                + "\(Self.crashes) times.",
+            needs: [.crashes], crash)
+        try await bench.check(
+            "What do transactions cost? RabbitMQ's guide says that they are 250 times slower.",
+            did:
+                "Measured persistent messages a second in transactions, and with confirms in batches of the same size.",
+            rates)
+    }
+
+    /// Three queues, on different nodes as far as there are some. The first is on the last node.
+    private func queues(_ name: String) async throws -> [String] {
+        var queues: [String] = []
+        for place in 0..<3 {
+            let node = bench.nodes.reversed()[place % bench.nodes.count]
+            queues.append(try await bench.declareQueue("\(name)-\(place + 1)", on: node))
+        }
+        return queues
+    }
+
+    private func transacting(at node: DrillNode) async throws -> DrillClient {
+        let client = try await bench.connect(to: node)
+        try await client.call(TxSelect())
+        return client
+    }
+
+    private func commit() async throws -> Outcome {
+        let (queues, client) = (try await queues("commit"), try await transacting(at: bench.first))
+        func counts() async throws -> [Int] {
+            var counts: [Int] = []
+            for queue in queues { counts.append(try await client.count(queue)) }
+            return counts
+        }
+        for queue in queues { client.publish(0..<Self.size, to: .queue(queue)) }
+        let before = try await counts()
+        try await client.call(TxCommit())
+        let after = try await counts()
+        return Outcome(
+            holds: before.allSatisfy { $0 == 0 } && after.allSatisfy { $0 == Self.size },
+            "The queues had \(before.listed) messages before the commit, and \(after.listed) after it.")
+    }
+
+    private func rollback() async throws -> Outcome {
+        let queue = try await bench.declareQueue("rollback", on: bench.first)
+        try await bench.publisher(at: bench.first).fill(0..<10, to: .queue(queue))
+        let client = try await transacting(at: bench.first)
+        try await client.consume(queue, prefetch: 10, acks: .byHand)
+        let held = try await client.takeDeliveries(atLeast: 10, waitingFor: "10 deliveries")
+        client.acknowledge(through: held[9])
+        client.publish(10..<20, to: .queue(queue))
+        try await client.call(TxRollback())
+        try await client.call(TxCommit())
+        await client.close()
+        _ = try await bench.count(queue, at: bench.first, becoming: 10)
+        let left = try await bench.drain(queue, at: bench.first)
+        let (old, new) = (left.count { $0 < 10 }, left.count { $0 >= 10 })
+        return Outcome(
+            holds: old == 10 && new == 0,
+            "\(new) of the published messages arrived; \(old) of the acknowledged ones were still in the queue.")
+    }
+
+    private func fullQueue() async throws -> Outcome {
+        let limit: FieldTable = ["x-max-length": .int32(5), "x-overflow": .string("reject-publish")]
+        let free = try await bench.declareQueue("free", on: bench.first)
+        let full = try await bench.declareQueue("full", on: bench.first, FieldTable.classic.with(limit))
+        let client = try await transacting(at: bench.first)
+        for queue in [free, full] { client.publish(0..<10, to: .queue(queue)) }
+        var (answer, expected) = ("succeeded", 10)
+        do {
+            try await client.call(TxCommit())
+        } catch ClientError.refused(let code, let text) {
+            (answer, expected) = ("failed with \(code) \(text)", 0)
+        }
+        let counts = [
+            try await bench.count(free, at: bench.first) ?? 0, try await bench.count(full, at: bench.first) ?? 0,
+        ]
+        let beyond = counts[1] > 5 ? " The commit went beyond the limit." : ""
+        return atomic(
+            counts == [expected, expected], "The commit \(answer); the queues have \(counts.listed) messages.\(beyond)")
+    }
+
+    /// Only Warren promises that a transaction is atomic.
+    private func atomic(_ isWhole: Bool, _ saw: String, figures: [String: Int] = [:]) -> Outcome {
+        var outcome = Outcome(holds: isWhole, saw, figures: figures)
+        if !isWhole, bench.product != "Warren" {
+            outcome.verdict = .failsAsDocumented
+            outcome.saw +=
+                bench.product == "RabbitMQ"
+                ? " RabbitMQ promises no atomic transactions (\"Broker Semantics\")."
+                : " AMQP 0-9-1 promises them only for one queue (class tx)."
+        }
+        return outcome
+    }
+
+    private func crash() async throws -> Outcome {
+        let queues = try await queues("crash")
+        var (whole, none, total) = (0, 0, 0)
+        for round in 1...Self.crashes {
+            let committed = try await commitUntilCrash(queues)
+            total += committed
+            try await bench.restartAll()
+            let found = try await contents(of: queues)
+            let (sure, open) = (0..<committed * Self.size, committed * Self.size..<(committed + 1) * Self.size)
+            let lost = found.reduce(0) { $0 + sure.count - $1.count(where: sure.contains) }
+            guard lost == 0 else {
+                return Outcome(
+                    holds: false, "Crash \(round) lost \(lost.grouped) committed messages.", figures: ["lost": lost])
+            }
+            let parts = found.map { $0.count(where: open.contains) }
+            if parts.allSatisfy({ $0 == 0 }) {
+                none += 1
+            } else if parts.allSatisfy({ $0 == Self.size }) {
+                whole += 1
+            } else {
+                return atomic(
+                    false,
+                    "Crash \(round) left a part of the open transaction: \(parts.listed) of \(Self.size) messages. "
+                        + "The \(total.grouped) committed ones were whole.",
+                    figures: ["crashes": round, "lost": 0, "partial": 1])
+            }
+            bench.tell("\(round) of \(Self.crashes) crashes: all or nothing so far.")
+        }
+        return Outcome(
+            holds: true,
+            "The open transaction was there as a whole after \(whole) of \(Self.crashes) crashes, and not at all after \(none). "
+                + "The \(total.grouped) committed ones were whole."
+                + (bench.product == "Warren" ? "" : " That may be luck: AMQP 0-9-1 promises it only for one queue."),
+            figures: ["crashes": Self.crashes, "lost": 0, "partial": 0])
+    }
+
+    /// Returns the number of transactions whose commit was answered.
+    private func commitUntilCrash(_ queues: [String]) async throws -> Int {
+        let client = try await transacting(at: bench.last)
+        let delay = Duration.microseconds(bench.random(in: 20_000...100_000))
+        @Sendable func commit(_ count: Int) async throws {
+            for queue in queues { client.publish(count * Self.size..<(count + 1) * Self.size, to: .queue(queue)) }
+            try await client.call(TxCommit())
+        }
+        try await commit(0)
+        async let committed: Int = {
+            var count = 1
+            // The crash ends the loop with an error of the connection.
+            while (try? await commit(count)) != nil { count += 1 }
+            return count
+        }()
+        try await Task.sleep(for: delay)
+        try await bench.crash(bench.last)
+        return await committed
+    }
+
+    /// The messages of each queue. A restarted node may still be completing a transaction, so the counts get some time
+    /// to agree.
+    private func contents(of queues: [String]) async throws -> [Set<Int>] {
+        let own = try await bench.wait(for: "the restarted node's queue") {
+            try await bench.count(queues[0], at: bench.last)
+        }
+        for queue in queues.dropFirst() { _ = try await bench.count(queue, at: bench.last, becoming: own) }
+        var found: [Set<Int>] = []
+        for queue in queues { found.append(Set(try await bench.drain(queue, at: bench.last))) }
+        return found
+    }
+
+    private func rates() async throws -> Outcome {
+        let best = try await bench.asynchronousRate()
+        var table = DrillReport.Table(["size", "tx msg/s", "batch msg/s", "batch/tx", "async/tx"])
+        var (figures, first) = (["asynchronous_per_second": best.whole], "")
+        for size in [1, 10, 100, 1000] {
+            let committed = try await bench.rate { $0.transactionSize = size }
+            let confirmed = try await bench.rate(confirmingBatchesOf: size)
+            let (same, worst) = ("\((confirmed / committed).rough)×", "\((best / committed).rough)×")
+            table.rows.append([size.grouped, committed.whole.grouped, confirmed.whole.grouped, same, worst])
+            table.bars.append(committed)
+            (figures["tx_\(size)_per_second"], figures["confirms_\(size)_per_second"]) = (
+                committed.whole, confirmed.whole
+            )
+            if size == 1 { first = "\(worst) slower than asynchronous confirms (\(best.whole.grouped)/s), and \(same)" }
+        }
+        return Outcome(
+            measured: "One message in each transaction is \(first) slower than waiting for each confirm.",
+            figures: figures,
+            table: table)
+    }
+}
+
+extension [Int] {
+    /// "1, 2 and 3".
+    var listed: String {
+        let texts = map(\.grouped)
+        return texts.count < 2
+            ? texts.joined() : texts.dropLast().joined(separator: ", ") + " and " + texts[texts.count - 1]
+    }
+}

@@ -1,0 +1,229 @@
+internal import NIOCore
+internal import NIOPosix
+internal import Synchronization
+internal import WarrenAMQP
+package import WarrenAMQPClient
+package import WarrenDrillModel
+package import WarrenManagementModel
+
+/// Returns the AMQP addresses that reach the console's broker, each with this vhost or else with its own.
+package typealias ProvenAddresses = @Sendable (_ vhost: String?) async throws(EndpointError) -> [AMQPURI]
+
+/// Declares one quorum queue through each node, so that this node leads it, and then publishes to every queue and consumes
+/// from it through every node. Like most clients it stays connected while confirms are late.
+package struct ConfirmProbe: ConfirmProbing {
+    /// A node's AMQP address, and what to call the node.
+    package typealias Target = (name: String, address: AMQPURI)
+
+    private static let reportInterval: Duration = .milliseconds(500)
+
+    private let targets: @Sendable (_ vhost: String) async throws(EndpointError) -> [Target]
+
+    /// A probe that finds its addresses when it begins.
+    package init(targets: @escaping @Sendable (_ vhost: String) async throws(EndpointError) -> [Target]) {
+        self.targets = targets
+    }
+
+    /// A name that no other probe has.
+    package static func name() -> String { ProbeReading.prefix + String(UInt32.random(in: 0 ... .max), radix: 36) }
+
+    package func run(
+        _ name: QueueID, origin: ContinuousClock.Instant, report: @escaping @Sendable (ProbeReading) -> Void
+    ) async {
+        let now = { @Sendable in origin.duration(to: .now) / .milliseconds(1) }
+        var last = ProbeReading(name, at: now())
+        report(last)
+        var (nodes, queues): ([Target], [String]) = ([], [])
+        do {
+            nodes = try await targets(name.vhost)
+            try await declare(name.name, through: nodes, &queues)
+            let run = ProbeRun(
+                ProbeLedger(name, nodes: nodes.map(\.name), queues: queues, at: now()), queues: queues, now: now)
+            await withDiscardingTaskGroup { group in
+                for (place, node) in nodes.enumerated() { group.addTask { await run.work(node.address, as: place) } }
+                repeat { report(run.reading()) } while (try? await Task.sleep(for: Self.reportInterval)) != nil
+                last = run.reading()
+            }
+        } catch {
+            if !Task.isCancelled { last.failure = "\(error)" }
+        }
+        // A new task, because this one is cancelled: that would stop the deletion too.
+        let isDeleted = await Task { [nodes, queues] in await Self.delete(queues, through: nodes) }.value
+        if !isDeleted {
+            last.failure = last.failure ?? "its queues could not be deleted; the broker does that after 5 minutes"
+        }
+        last.hasEnded = true
+        report(last)
+    }
+
+    /// Adds a queue for each node that answers. Throws if none does, or if the broker refuses a queue.
+    private func declare(_ name: String, through nodes: [Target], _ queues: inout [String]) async throws {
+        var arguments = FieldTable()
+        arguments["x-queue-type"] = .bytes(Array("quorum".utf8))
+        arguments["x-queue-leader-locator"] = .bytes(Array("client-local".utf8))
+        arguments["x-expires"] = .int32(Int32(ProbeReading.expiry / .milliseconds(1)))
+        var failure = ClientError.unreachable("no address is known")
+        for (place, node) in nodes.enumerated() {
+            let connection: ClientConnection
+            do { connection = try await ClientConnection.open(node.address) } catch {
+                failure = error
+                continue
+            }
+            let queue = "\(name).\(place + 1)"
+            queues.append(queue)
+            do {
+                try await connection.openChannel().call(QueueDeclare(queue: queue, durable: true, arguments: arguments))
+                await connection.close()
+            } catch {
+                await connection.abort()
+                if case .refused = error { queues.removeLast() }
+                throw error
+            }
+        }
+        if queues.isEmpty { throw failure }
+    }
+
+    /// Tries all nodes at once, because one of them may hang. Returns whether the queues are gone.
+    private static func delete(_ queues: [String], through nodes: [Target]) async -> Bool {
+        if queues.isEmpty { return true }
+        let (results, done) = AsyncStream.makeStream(of: Bool.self)
+        for node in nodes {
+            Task {
+                guard let connection = try? await ClientConnection.open(node.address) else { return done.yield(false) }
+                let deletions = queues.map { QueueDelete(queue: $0) }
+                let limit = Task { if (try? await Task.sleep(for: .seconds(5))) != nil { await connection.abort() } }
+                defer { limit.cancel() }
+                let isDeleted = (try? await connection.openChannel().call(all: deletions)) != nil
+                await connection.close()
+                return done.yield(isDeleted)
+            }
+        }
+        return await results.prefix(nodes.count).contains(true)
+    }
+}
+
+/// The publishers and consumers of a probe that runs.
+private final class ProbeRun: Sendable {
+    /// Publishing pauses at this many unconfirmed messages on one route.
+    private static let maxUnconfirmed = 100
+    /// After the loss of a node, some channels of RabbitMQ 3.10 refuse every message for good; a new one accepts them.
+    private static let maxRefusals = 5
+
+    /// All connections share it, so that a beat wakes one thread.
+    private let loop = MultiThreadedEventLoopGroup.singleton.next()
+    private let ledger: Mutex<ProbeLedger>
+    private let queues: [String]
+    private let now: @Sendable () -> Double
+
+    init(_ ledger: ProbeLedger, queues: [String], now: @escaping @Sendable () -> Double) {
+        self.ledger = Mutex(ledger)
+        (self.queues, self.now) = (queues, now)
+    }
+
+    func reading() -> ProbeReading { ledger.withLock { $0.reading(at: now()) } }
+
+    /// Keeps a connection to one node until the task is cancelled.
+    func work(_ address: AMQPURI, as node: Int) async {
+        repeat {
+            let failure: ClientError?
+            do {
+                let connection = try await ClientConnection.open(address, on: loop)
+                ledger.withLock { $0.note(trouble: nil, of: node) }
+                failure = await withTaskCancellationHandler {
+                    await work(on: connection, as: node)
+                } onCancel: {
+                    // A node that hangs would answer neither a call nor a close.
+                    Task { await connection.abort() }
+                }
+            } catch {
+                failure = error
+            }
+            ledger.withLock { $0.note(trouble: failure.map { "\($0)" }, of: node) }
+        } while (try? await Task.sleep(for: ProbeReading.interval)) != nil
+    }
+
+    /// Works on every queue until one of them fails. Each publisher and consumer has its own channel, so that none
+    /// waits for another.
+    private func work(on connection: ClientConnection, as node: Int) async -> ClientError? {
+        await withTaskGroup(of: ClientError?.self) { group in
+            for queue in queues.indices {
+                group.addTask { await self.publish(on: connection, ProbeLedger.Route(node: node, queue: queue)) }
+                group.addTask { await self.consume(self.queues[queue], on: connection) }
+            }
+            let failure = await group.next()
+            group.cancelAll()
+            await connection.abort()
+            return failure ?? nil
+        }
+    }
+
+    private func consume(_ queue: String, on connection: ClientConnection) async -> ClientError? {
+        let (failures, fail) = AsyncStream.makeStream(of: ClientError.self)
+        do {
+            let channel = try await connection.openChannel()
+            channel.onLoop { channel in
+                channel.onDelivery = { [self, unowned channel] delivery in
+                    if let number = Int(String(decoding: delivery.body, as: UTF8.self)) {
+                        ledger.withLock { $0.deliver(number) }
+                    }
+                    channel.acknowledge(delivery.tag, multiple: false)
+                }
+                channel.onCancel = { _ in fail.yield(.unreachable("the broker cancelled the consumer")) }
+                channel.onEnd = { fail.yield($0) }
+            }
+            try await channel.call(BasicConsume(queue: queue))
+        } catch {
+            return error
+        }
+        return await failures.first { _ in true }
+    }
+
+    private func publish(on connection: ClientConnection, _ route: ProbeLedger.Route) async -> ClientError? {
+        let (queue, tally) = (queues[route.queue], Tally())
+        let channel: ClientChannel
+        do {
+            channel = try await connection.openChannel()
+            channel.onLoop { self.listen(to: $0, route, tally) }
+            try await channel.call(ConfirmSelect())
+        } catch {
+            return error
+        }
+        let template = PublishTemplate(exchange: "", routingKey: queue, properties: BasicProperties(deliveryMode: 2))
+        @Sendable func beat(_ channel: ClientChannel) {
+            guard !tally.isOver else { return }
+            channel.onBeat(of: ProbeReading.interval, beat)
+            guard tally.unconfirmed.count < Self.maxUnconfirmed, channel.isWritable else { return }
+            let number = ledger.withLock { $0.publish() }
+            tally.lastTag += 1
+            tally.unconfirmed.append((tally.lastTag, number))
+            Array(String(number).utf8).withUnsafeBytes { channel.publish(template, body: $0) }
+        }
+        channel.onLoop(beat)
+        defer { channel.onLoop { _ in tally.isOver = true } }
+        return await tally.failures.stream.first { _ in true }
+    }
+
+    private func listen(to channel: ClientChannel, _ route: ProbeLedger.Route, _ tally: Tally) {
+        channel.onConfirm = { [self] tag, multiple, isAck in
+            let isMeant = { (entry: (tag: UInt64, number: Int)) in entry.tag == tag || multiple && entry.tag < tag }
+            for entry in tally.unconfirmed where isAck && isMeant(entry) {
+                ledger.withLock { $0.confirm(entry.number, on: route, at: now()) }
+            }
+            tally.unconfirmed.removeAll(where: isMeant)
+            tally.refusals = isAck ? 0 : tally.refusals + 1
+            if tally.refusals >= Self.maxRefusals { tally.fail(.unreachable("every message was refused")) }
+        }
+        channel.onEnd = { tally.fail($0) }
+    }
+
+    /// The state of one channel. Except for `failures` it is used only on the connection's event loop.
+    private final class Tally: @unchecked Sendable {
+        var lastTag: UInt64 = 0
+        var unconfirmed: [(tag: UInt64, number: Int)] = []
+        var refusals = 0
+        var isOver = false
+        let failures = AsyncStream.makeStream(of: ClientError.self)
+
+        func fail(_ error: ClientError) { failures.continuation.yield(error) }
+    }
+}

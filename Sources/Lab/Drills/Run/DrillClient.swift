@@ -1,0 +1,274 @@
+internal import Synchronization
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+internal import WarrenLoad
+
+/// One connection with one channel, for experiments. The body of each message begins with its number. The client
+/// collects what the broker sends, and an experiment waits for it.
+final class DrillClient: Sendable {
+    /// Where and how messages are published.
+    struct Route {
+        var exchange = ""
+        var key = ""
+        var isPersistent = true
+        var isMandatory = true
+        var bodyBytes = 100
+
+        static func queue(_ name: String) -> Route { Route(key: name) }
+    }
+
+    /// The broker's answer to a publish.
+    struct Answer {
+        enum Kind { case confirmed, refused, returned }
+
+        let number: Int
+        let kind: Kind
+        let at: ContinuousClock.Instant
+        /// The time since the publish.
+        let waited: Duration
+    }
+
+    struct Delivery {
+        let number: Int
+        let tag: UInt64
+        let isRedelivered: Bool
+    }
+
+    /// Who acknowledges deliveries.
+    enum Acks {
+        /// The broker, when it sends them.
+        case automatic
+        /// The client, each one as it arrives.
+        case atOnce
+        /// The experiment.
+        case byHand
+    }
+
+    /// What has happened on the channel.
+    struct Seen {
+        var answers: [Answer] = []
+        var deliveries: [Delivery] = []
+        /// Why the channel has ended, or its consumer.
+        var end: ClientError?
+        fileprivate var isClosed = false
+        fileprivate var isConfirming = false
+        fileprivate var acksAtOnce = false
+        /// The publishes without an answer, by their tags.
+        fileprivate var open: [UInt64: (number: Int, at: ContinuousClock.Instant)] = [:]
+        fileprivate var tags: (oldestOpen: UInt64, last: UInt64) = (1, 0)
+        fileprivate var returned: Set<Int> = []
+    }
+
+    /// How long a broker may take to answer a method. There is time for a second attempt.
+    static let replyLimit = DrillRun.patience / 2
+
+    let node: DrillNode
+    private let seen = Mutex(Seen())
+    private let connection: ClientConnection
+    private let channel: ClientChannel
+
+    var product: String { connection.product }
+    /// Why the channel has ended; nil while it is open.
+    var end: ClientError? { seen.withLock { $0.end } }
+    var isClosed: Bool { seen.withLock { $0.isClosed } }
+
+    init(_ node: DrillNode) async throws {
+        let connection = try await ClientConnection.open(node.uri)
+        (self.node, self.connection) = (node, connection)
+        channel = try await Self.limited(connection, to: Self.replyLimit) { try await connection.openChannel() }
+        channel.onLoop { [weak self] channel in
+            channel.onConfirm = { [weak self] tag, multiple, isAck in self?.settle(tag, multiple, isAck) }
+            channel.onReturn = { [weak self] message in
+                let number = Self.number(in: message.body)
+                self?.seen.withLock { _ = $0.returned.insert(number) }
+            }
+            channel.onDelivery = { [weak self] in self?.handle($0) }
+            channel.onEnd = { [weak self] error in self?.seen.withLock { $0.end = $0.end ?? error } }
+            // It may have ended since it was opened.
+            if let failure = channel.failure { channel.onEnd?(failure) }
+            channel.onCancel = { [weak self] _ in
+                self?.seen.withLock { $0.end = $0.end ?? .refused(code: 404, text: "it has cancelled the consumer") }
+            }
+        }
+    }
+
+    // MARK: Asking
+
+    /// Sends a method and waits for the reply. Without a reply in time it closes the connection, and throws
+    /// `ClientError.unreachable`.
+    @discardableResult
+    func call(_ method: some MethodPayload & Sendable, within limit: Duration = replyLimit) async throws -> Method {
+        try await Self.limited(connection, to: limit) { try await channel.call(method) }
+    }
+
+    /// Turns on publisher confirms.
+    func selectConfirms() async throws {
+        seen.withLock { $0.isConfirming = true }
+        try await call(ConfirmSelect())
+    }
+
+    private static func limited<Value>(
+        _ connection: ClientConnection, to limit: Duration, _ work: () async throws -> Value
+    ) async throws -> Value {
+        let deadline = ContinuousClock.now + limit
+        let timer = Task {
+            try await Task.sleep(until: deadline)
+            await connection.abort()
+        }
+        defer { timer.cancel() }
+        do {
+            return try await withTaskCancellationHandler(operation: work) { Task { await connection.abort() } }
+        } catch ClientError.disconnected where .now >= deadline {
+            throw ClientError.unreachable("no answer within \(limit.words)")
+        }
+    }
+
+    /// The number of ready messages in a queue.
+    func count(_ queue: String) async throws -> Int {
+        guard case .queueDeclareOK(let found) = try await call(QueueDeclare(queue: queue, passive: true)) else {
+            throw ClientError.protocolViolation("another reply than queue.declare-ok")
+        }
+        return Int(found.messageCount)
+    }
+
+    /// Waits until something has happened. Throws the error that ended the channel before that.
+    func wait(for what: String, within limit: Duration = DrillRun.patience, until isThere: (Seen) -> Bool) async throws
+    {
+        let deadline = ContinuousClock.now + limit
+        var nextLook = ContinuousClock.now + Self.blockLook
+        while true {
+            if .now > nextLook {
+                try await checkNotBlocked()
+                nextLook += Self.blockLook
+            }
+            let (isDone, end) = seen.withLock { (isThere($0), $0.end) }
+            if isDone { return }
+            if let end { throw end }
+            guard .now < deadline else { throw DrillError.late(what, limit) }
+            try await Task.sleep(for: .milliseconds(1))
+        }
+    }
+
+    /// How often a waiting client looks whether the broker blocks it.
+    private static let blockLook = Duration.seconds(2)
+
+    /// A broker with an alarm takes no messages, which says nothing about a claim.
+    private func checkNotBlocked() async throws {
+        let reason = await withCheckedContinuation { answer in
+            channel.onLoop { answer.resume(returning: $0.blockedReason) }
+        }
+        if let reason { throw DrillError.setup("the broker blocks publishers: \(reason)") }
+    }
+
+    /// Closes the connection in order.
+    func close() async {
+        guard !seen.withLock({ exchange(&$0.isClosed, with: true) }) else { return }
+        await connection.close()
+    }
+
+    /// Closes the socket, as the death of the process would.
+    func crash() async {
+        seen.withLock { $0.isClosed = true }
+        await connection.abort()
+    }
+
+    // MARK: Publishing
+
+    /// Publishes a message for each number, without waiting.
+    func publish(_ numbers: some Collection<Int> & Sendable, to route: Route) {
+        let template = PublishTemplate(
+            exchange: route.exchange, routingKey: route.key, mandatory: route.isMandatory,
+            properties: BasicProperties(deliveryMode: route.isPersistent ? 2 : 1))
+        channel.onLoop { [self] channel in
+            var body = [UInt8](repeating: 0, count: max(route.bodyBytes, MemoryLayout<Int>.size))
+            for number in numbers {
+                body.withUnsafeMutableBytes { $0.storeBytes(of: number, as: Int.self) }
+                body.withUnsafeBytes { channel.publish(template, body: $0) }
+            }
+            let now = ContinuousClock.now
+            seen.withLock { seen in
+                guard seen.isConfirming else { return }
+                for number in numbers {
+                    seen.tags.last += 1
+                    seen.open[seen.tags.last] = (number, now)
+                }
+            }
+        }
+    }
+
+    /// Publishes in confirm mode and returns the answers to all of it.
+    @discardableResult
+    func publishAndWait(_ numbers: some Collection<Int> & Sendable, to route: Route) async throws -> [Answer] {
+        publish(numbers, to: route)
+        try await wait(for: "the answers to its publishes") { $0.answers.count >= numbers.count }
+        return takeAnswers()
+    }
+
+    /// Publishes in confirm mode. Throws unless the broker confirms all of it: the experiment needs these messages.
+    func fill(_ numbers: some Collection<Int> & Sendable, to route: Route) async throws {
+        let confirmed = try await publishAndWait(numbers, to: route).confirmed
+        guard confirmed < numbers.count else { return }
+        throw DrillError.setup(
+            "the broker confirmed only \(confirmed) of \(numbers.count) messages; a policy may limit the queue")
+    }
+
+    /// The answers since the last call.
+    func takeAnswers() -> [Answer] { seen.withLock { exchange(&$0.answers, with: []) } }
+
+    private func settle(_ tag: UInt64, _ multiple: Bool, _ isAck: Bool) {
+        let now = ContinuousClock.now
+        seen.withLock { seen in
+            guard tag <= seen.tags.last else { return }
+            for each in stride(from: multiple ? seen.tags.oldestOpen : tag, through: tag, by: 1) {
+                guard let (number, at) = seen.open.removeValue(forKey: each) else { continue }
+                // LavinMQ 2.9 returns a mandatory message that a full queue refuses, and then nacks it.
+                let wasReturned = seen.returned.remove(number) != nil
+                let kind: Answer.Kind = !isAck ? .refused : wasReturned ? .returned : .confirmed
+                seen.answers.append(Answer(number: number, kind: kind, at: now, waited: now - at))
+            }
+            if multiple { seen.tags.oldestOpen = max(seen.tags.oldestOpen, tag + 1) }
+        }
+    }
+
+    // MARK: Consuming
+
+    /// Subscribes; a prefetch of 0 is no limit.
+    func consume(_ queue: String, prefetch: Int = 0, acks: Acks) async throws {
+        seen.withLock { $0.acksAtOnce = acks == .atOnce }
+        try await call(BasicQos(prefetchCount: UInt16(clamping: prefetch)))
+        try await call(BasicConsume(queue: queue, noAck: acks == .automatic))
+    }
+
+    /// The deliveries since the last call.
+    func takeDeliveries() -> [Delivery] { seen.withLock { exchange(&$0.deliveries, with: []) } }
+
+    /// The same as soon as there are so many.
+    func takeDeliveries(atLeast count: Int = 1, waitingFor what: String) async throws -> [Delivery] {
+        try await wait(for: what) { $0.deliveries.count >= count }
+        return takeDeliveries()
+    }
+
+    /// Acknowledges all deliveries up to one.
+    func acknowledge(through delivery: Delivery) { channel.onLoop { $0.acknowledge(delivery.tag, multiple: true) } }
+
+    private func handle(_ delivery: ClientChannel.Delivery) {
+        let taken = Delivery(
+            number: Self.number(in: delivery.body), tag: delivery.tag, isRedelivered: delivery.isRedelivered)
+        let acks = seen.withLock { seen in
+            seen.deliveries.append(taken)
+            return seen.acksAtOnce
+        }
+        if acks { channel.acknowledge(delivery.tag, multiple: false) }
+    }
+
+    /// -1 for a message that no drill has published.
+    private static func number(in body: UnsafeRawBufferPointer) -> Int {
+        body.count < MemoryLayout<Int>.size ? -1 : body.loadUnaligned(as: Int.self)
+    }
+}
+
+extension [DrillClient.Answer] {
+    var confirmed: Int { count { $0.kind == .confirmed } }
+    var refused: Int { count { $0.kind == .refused } }
+    var returned: Int { count { $0.kind == .returned } }
+}

@@ -1,0 +1,12 @@
+/// How long drills run.
+package struct DrillOptions: Sendable {
+    /// How long `end-to-end` crashes nodes and clients.
+    package var duration: Duration = .seconds(60)
+    /// How long each rate is measured.
+    package var measuring: Duration = .seconds(1)
+    /// The seed of the random choices, such as which node crashes when.
+    package var seed = UInt64.random(in: 1...999_999)
+
+    /// The usual lengths, and a random seed.
+    package init() {}
+}

@@ -1,0 +1,313 @@
+internal import Synchronization
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+internal import WarrenManagementModel
+internal import WarrenPattern
+
+/// Connections, declarations and nodes.
+extension DrillRun {
+    /// A RabbitMQ on a busy machine takes minutes to start.
+    private static let startPatience = Duration.seconds(300)
+
+    // MARK: Clients
+
+    /// A new connection with one channel. It is closed when the experiment ends.
+    func connect(to node: DrillNode) async throws -> DrillClient {
+        let client = try await DrillClient(node)
+        state.withLock { state in
+            state.clients.removeAll { $0.isClosed }
+            state.clients.append(client)
+        }
+        return client
+    }
+
+    /// The same in confirm mode.
+    func publisher(at node: DrillNode) async throws -> DrillClient {
+        let client = try await connect(to: node)
+        try await client.selectConfirms()
+        return client
+    }
+
+    func closeClients() async {
+        let clients = state.withLock { state in
+            defer { state.clients = [] }
+            return state.clients
+        }
+        for client in clients { await client.close() }
+    }
+
+    /// Looks again and again until there is a value. After a crash, connections and queues fail for a while, so errors
+    /// of the client count as "not yet".
+    @discardableResult
+    func wait<Value>(
+        for what: String, within limit: Duration = DrillRun.patience, _ look: () async throws -> Value?
+    ) async throws -> Value {
+        let deadline = ContinuousClock.now + limit
+        var (reason, pause) = ("", Duration.milliseconds(5))
+        repeat {
+            do {
+                if let value = try await look() { return value }
+                reason = ""
+            } catch let error as ClientError {
+                if case .refused(code: 403, _) = error { throw error }
+                reason = " (\(error))"
+            }
+            try await Task.sleep(for: pause)
+            pause = min(pause * 2, .milliseconds(250))
+        } while .now < deadline
+        throw DrillError.late(what + reason, limit)
+    }
+
+    /// Does some work on a connection of its own.
+    func briefly<Value>(at node: DrillNode, _ work: (DrillClient) async throws -> Value) async throws -> Value {
+        let client = try await connect(to: node)
+        do {
+            let value = try await work(client)
+            await client.close()
+            return value
+        } catch {
+            await client.crash()
+            throw error
+        }
+    }
+
+    // MARK: Declarations
+
+    /// Declares a queue through a node, which becomes its home or its leader. Returns its full name.
+    func declareQueue(
+        _ name: String, on node: DrillNode, _ arguments: FieldTable = .classic, isDurable: Bool = true,
+        isAutoDelete: Bool = false
+    ) async throws -> String {
+        let queue = prefix + name
+        try checkOperatorPolicies(for: queue)
+        state.withLock { $0.queues.append(queue) }
+        var arguments = arguments
+        // The broker cleans up an hour later if this program is killed.
+        arguments["x-expires"] = arguments["x-expires"] ?? .int32(3_600_000)
+        let method = QueueDeclare(queue: queue, durable: isDurable, autoDelete: isAutoDelete, arguments: arguments)
+        do {
+            _ = try await briefly(at: node) { try await $0.call(method) }
+        } catch ClientError.refused(let code, let text) {
+            state.withLock { $0.queues.removeAll { $0 == queue } }
+            throw ClientError.refused(code: code, text: text)
+        }
+        return queue
+    }
+
+    /// Declares a fanout exchange and binds queues to it. Returns its full name.
+    func declareExchange(_ name: String, to queues: [String], isDurable: Bool = true) async throws -> String {
+        let exchange = prefix + name
+        state.withLock { $0.exchanges.append(exchange) }
+        try await briefly(at: first) { client in
+            try await client.call(ExchangeDeclare(exchange: exchange, type: "fanout", durable: isDurable))
+            for queue in queues { try await client.call(QueueBind(queue: queue, exchange: exchange)) }
+        }
+        return exchange
+    }
+
+    /// Sets a policy for the queues and exchanges whose names begin with `start`. It outranks the broker's own policies,
+    /// and the drill's policies with a shorter `start`.
+    func setPolicy(_ definition: [String: JSONValue], for start: String) async throws {
+        let policy = PolicyInfo(
+            vhost: vhost, name: start + "*", pattern: "^" + start.replacing(".", with: "\\."),
+            priority: 1_000_000 + start.count, definition: definition)
+        state.withLock { $0.policies.append(policy.name) }
+        do {
+            try await manage { endpoint throws(EndpointError) in try await endpoint.setPolicy(policy) }
+        } catch let error as EndpointError where error.isRefusal {
+            state.withLock { $0.policies.removeAll { $0 == policy.name } }
+            throw error
+        }
+    }
+
+    /// Keeps the broker's policies away from the drill: their limits would look like losses, and their dead-letter
+    /// exchanges would put the drill's messages into the user's queues.
+    func shieldFromPolicies() async throws {
+        guard !target.management.isEmpty else { return }
+        let all = try await manage { endpoint throws(EndpointError) in try await endpoint.allPolicies(vhost: vhost) }
+        state.withLock { $0.operatorPolicies = all?.filter(\.isOperator) ?? [] }
+        try checkOperatorPolicies(for: prefix)
+        // Only one policy applies to an object. This one changes nothing.
+        if all?.contains(where: { !$0.isOperator }) == true {
+            try await setPolicy(["max-length": 2_000_000_000], for: prefix)
+        }
+    }
+
+    /// Throws if an operator policy applies to a queue: no policy of the drill could override it.
+    private func checkOperatorPolicies(for queue: String) throws {
+        let all = state.withLock { $0.operatorPolicies }
+        guard let limiting = all.first(where: { (try? Pattern($0.pattern).matches(queue)) != false }) else {
+            return
+        }
+        throw DrillError.setup("the operator policy \(limiting.name) would limit its queues; use a vhost without one")
+    }
+
+    func deleteDeclarations() async throws {
+        let (queues, exchanges, policies) = state.withLock { ($0.queues, $0.exchanges, $0.policies) }
+        if !queues.isEmpty || !exchanges.isEmpty {
+            try await wait(for: "their deletion") {
+                try await briefly(at: running.first ?? first) { client in
+                    for exchange in exchanges { try await client.call(ExchangeDelete(exchange: exchange)) }
+                    for queue in queues { try await client.call(QueueDelete(queue: queue)) }
+                }
+            }
+        }
+        for policy in policies {
+            _ = try await manage { endpoint throws(EndpointError) in
+                try await endpoint.clearPolicy(vhost: vhost, name: policy)
+            }
+        }
+    }
+
+    // MARK: Looking into queues
+
+    /// The number of ready messages in a queue; nil if the broker answers 404.
+    func count(_ queue: String, at node: DrillNode) async throws -> Int? {
+        do {
+            return try await briefly(at: node) { try await $0.count(queue) }
+        } catch ClientError.refused(code: 404, _) {
+            return nil
+        }
+    }
+
+    /// The number of ready messages as soon as it is the wanted one, or else after some seconds; nil for no queue.
+    func count(_ queue: String, at node: DrillNode, becoming wanted: Int?) async throws -> Int? {
+        do {
+            try await wait(for: "a count", within: .seconds(10)) {
+                try await count(queue, at: node) == wanted ? true : nil
+            }
+            return wanted
+        } catch DrillError.late {
+            return try await count(queue, at: node)
+        }
+    }
+
+    /// Takes all messages out of a queue, and returns their numbers in order. The broker's counts may be old after a
+    /// crash, so a last message marks the end.
+    func drain(_ queue: String, at node: DrillNode) async throws -> [Int] {
+        var numbers: [Int] = []
+        try await wait(for: "the messages of a queue") {
+            try await briefly(at: node) { client -> Bool? in
+                let mark = -Int.random(in: 1...Int.max)
+                try await client.selectConfirms()
+                client.publish([mark], to: .queue(queue))
+                // During an election a publish may get no answer. A careful client then tries again on a new channel.
+                let deadline = ContinuousClock.now + .seconds(5)
+                try await client.wait(for: "a confirm") { !$0.answers.isEmpty || .now > deadline }
+                guard client.takeAnswers().confirmed == 1 else { return nil }
+                try await client.consume(queue, prefetch: 1000, acks: .atOnce)
+                while true {
+                    let taken = try await client.takeDeliveries(waitingFor: "the messages of a queue").map(\.number)
+                    numbers += taken.filter { $0 >= 0 }
+                    if taken.contains(mark) { return true }
+                }
+            }
+        }
+        return numbers
+    }
+
+    /// A queue as the management API describes it; nil if it does not know the queue.
+    func describe(_ queue: String) async throws -> QueueInfo? {
+        try await manage { endpoint throws(EndpointError) in try await endpoint.queue(vhost: vhost, name: queue) }
+    }
+
+    /// The node that has a queue, or leads it. Without the management API: the node through which it was declared, which
+    /// is the default of all brokers.
+    func home(of queue: String, declaredOn node: DrillNode) async throws -> DrillNode {
+        guard !target.management.isEmpty, nodes.count > 1 else { return node }
+        let name = try await wait(for: "the node of a queue") {
+            try await describe(queue).flatMap { $0.leader ?? $0.node }
+        }
+        guard let home = nodes.first(where: { $0.name == name }) else {
+            throw DrillError.skipped("the broker has put the queue on \(name), whose address was not given")
+        }
+        return home
+    }
+
+    /// Asks the first management API that answers. Nil if it does not find the object.
+    @discardableResult
+    func manage<Value>(_ ask: (DrillTarget.Endpoint) async throws(EndpointError) -> Value) async throws -> Value? {
+        var failure: any Error = DrillError.skipped("it needs the management API")
+        for endpoint in target.management {
+            do throws(EndpointError) {
+                return try await ask(endpoint)
+            } catch .notFound {
+                return nil
+            } catch {
+                guard error.isUnanswered else { throw error }
+                failure = error
+            }
+        }
+        throw failure
+    }
+
+    // MARK: Crashes
+
+    /// The verb for a crash in a report; the name of the node follows it.
+    var crashed: String { target.control?.cutsPower == true ? "cut the power of" : "crashed" }
+
+    /// The nodes that are up.
+    var running: [DrillNode] { state.withLock { state in state.nodes.filter { !state.down.contains($0) } } }
+
+    /// Lets another broker come to rest: the claims are about a broker in steady use. Warren gets no such grace.
+    func settle() async throws {
+        if product != "Warren", target.control != nil { try await Task.sleep(for: .seconds(3)) }
+    }
+
+    /// Crashes a node, and makes sure that it is gone.
+    func crash(_ node: DrillNode) async throws {
+        guard let control = target.control else { throw DrillError.skipped(target.whyNoCrashes) }
+        let witness = try? await connect(to: node)
+        try Task.checkCancellation()
+        // Before the command: one that fails, or acts late, may kill the node all the same.
+        state.withLock { $0.down.append(node) }
+        // A new task, so that the command is not cut short.
+        try await Task { try await control.crash(node) }.value
+        do {
+            try await witness?.wait(for: "the end of a node", within: .seconds(25)) { $0.end != nil }
+        } catch DrillError.late {
+            throw DrillError.setup(
+                "\(node.name) still serves its clients 25 s after the crash command, which must kill it at once")
+        }
+    }
+
+    /// Starts the nodes that are down and waits until all accept clients. They start together: a node may wait for others.
+    func restartAll() async throws {
+        guard let control = target.control else { return }
+        let down = state.withLock { $0.down }
+        guard !down.isEmpty else { return }
+        try await Task {
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                for node in down.reversed() {
+                    group.addTask {
+                        try await control.restart(node)
+                        self.state.withLock { $0.down.removeAll { $0 == node } }
+                    }
+                }
+                try await group.waitForAll()
+            }
+        }.value
+        for node in nodes {
+            do {
+                try await wait(for: "the start of \(node.name)", within: Self.startPatience) {
+                    try await briefly(at: node) { _ in true }
+                }
+            } catch let error as DrillError {
+                throw DrillError.setup("\(error)")
+            }
+        }
+    }
+}
+
+extension FieldTable {
+    /// The arguments of a classic queue. The type is named, because a vhost may have another default.
+    static let classic: FieldTable = ["x-queue-type": .string("classic")]
+
+    /// The arguments of a quorum queue with so many members.
+    static func quorum(members: Int) -> FieldTable {
+        ["x-queue-type": .string("quorum"), "x-quorum-initial-group-size": .int32(Int32(clamping: members))]
+    }
+
+    /// The same with more arguments.
+    func with(_ more: FieldTable) -> FieldTable { FieldTable(pairs + more.pairs) }
+}

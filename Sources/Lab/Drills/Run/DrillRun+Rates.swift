@@ -1,0 +1,51 @@
+internal import WarrenLoad
+internal import WarrenManagementModel
+
+/// Measuring rates, and writing figures.
+extension DrillRun {
+    /// Persistent messages a second that one publisher gets into a durable classic queue. There is no consumer: a broker
+    /// need not write a message that is acknowledged at once.
+    func rate(_ change: (inout LoadPlan) -> Void) async throws -> Double {
+        var plan = LoadPlan()
+        (plan.consumers, plan.isPersistent, plan.queueType) = (0, true, "classic")
+        plan.seconds = options.measuring / .seconds(1)
+        change(&plan)
+        var generator = LoadGenerator(uri: first.uri, plan: plan)
+        generator.prefix = prefix
+        let report = try await generator.run()
+        return Double(report.confirmed) / max(report.seconds, 1e-6)
+    }
+
+    /// The same with confirms: the publisher waits for all of a batch.
+    func rate(confirmingBatchesOf size: Int) async throws -> Double {
+        try await rate { ($0.confirmWindow, $0.confirmsInBatches) = (size, true) }
+    }
+
+    /// The same with confirms that arrive while the publisher goes on, with up to ``asynchronousWindow`` outstanding.
+    func asynchronousRate() async throws -> Double { try await rate { $0.confirmWindow = Self.asynchronousWindow } }
+
+    static let asynchronousWindow = 10_000
+}
+
+extension Double {
+    /// The nearest whole number.
+    var whole: Int { isFinite ? Int(min(max(rounded(), -1e15), 1e15)) : 0 }
+
+    /// With one decimal below 10, else whole: "0.4", "1,250".
+    var rough: String {
+        let tenths = (self * 10).whole
+        return tenths < 100 ? "\(tenths / 10).\(tenths % 10)" : whole.grouped
+    }
+}
+
+extension Duration {
+    var milliseconds: Double { self / .milliseconds(1) }
+
+    /// "0.4 ms", "84 ms", "2.5 s".
+    var words: String { milliseconds < 1000 ? "\(milliseconds.rough) ms" : "\((milliseconds / 1000).rough) s" }
+}
+
+extension String {
+    /// With a capital letter and a full stop.
+    var sentence: String { prefix(1).uppercased() + dropFirst() + "." }
+}

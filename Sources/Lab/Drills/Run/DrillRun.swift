@@ -1,0 +1,209 @@
+internal import Synchronization
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+internal import WarrenBasics
+internal import WarrenDrillModel
+internal import WarrenManagementModel
+
+/// Why a step of a drill did not get to its end.
+enum DrillError: Error, CustomStringConvertible {
+    /// The broker did not do in time what the claim says; the claim fails.
+    case late(String, Duration)
+    /// The experiment is not possible on this broker.
+    case skipped(String)
+    /// The experiment could not be set up. That says nothing about the claim.
+    case setup(String)
+
+    var description: String {
+        switch self {
+        case .late(let what, let limit): "waited \(limit.words) in vain for \(what)"
+        case .skipped(let reason), .setup(let reason): reason
+        }
+    }
+}
+
+/// What an experiment saw.
+struct Outcome {
+    var verdict: DrillReport.Verdict
+    var saw: String
+    var figures: [String: Double]
+    var table: DrillReport.Table?
+
+    init(holds: Bool, _ saw: String, figures: [String: Int] = [:], table: DrillReport.Table? = nil) {
+        (verdict, self.saw, self.table) = (holds ? .holds : .fails, saw, table)
+        self.figures = figures.mapValues(Double.init)
+    }
+
+    init(measured saw: String, figures: [String: Int], table: DrillReport.Table) {
+        self.init(holds: true, saw, figures: figures, table: table)
+        verdict = .measured
+    }
+}
+
+/// One run of a drill: its report, and everything that must be undone at the end.
+final class DrillRun: Sendable {
+    /// What an experiment needs of the target.
+    enum Precondition {
+        case crashes, management
+        case nodes(Int)
+    }
+
+    /// What changes during a run.
+    struct State {
+        var report: DrillReport
+        var product = ""
+        var nodes: [DrillNode] = []
+        var random: SplitMix64
+        /// The nodes that were crashed and not started again.
+        var down: [DrillNode] = []
+        var clients: [DrillClient] = []
+        var queues: [String] = []
+        var exchanges: [String] = []
+        var policies: [String] = []
+        /// The broker's own.
+        var operatorPolicies: [PolicyInfo] = []
+    }
+
+    /// How long a broker may take for a step, also after a crash.
+    static let patience = Duration.seconds(60)
+
+    let target: DrillTarget
+    let options: DrillOptions
+    let state: Mutex<State>
+    /// The beginning of the names of all its queues, exchanges and policies.
+    let prefix = "warren.drill.\(String(UInt32.random(in: 1 << 28 ... .max), radix: 16))."
+    private let progress: @Sendable (DrillReport) -> Void
+    private let begin = ContinuousClock.now
+
+    init(
+        _ drill: Drill, on target: DrillTarget, options: DrillOptions,
+        progress: @escaping @Sendable (DrillReport) -> Void
+    ) {
+        (self.target, self.options, self.progress) = (target, options, progress)
+        state = Mutex(State(report: DrillReport(drill), random: SplitMix64(seed: options.seed)))
+    }
+
+    var nodes: [DrillNode] { state.withLock { $0.nodes } }
+    /// The node that experiments crash first. The first node stays up as long as possible: it may have the only
+    /// management API that was given.
+    var last: DrillNode { nodes[nodes.count - 1] }
+    var first: DrillNode { nodes[0] }
+    /// The broker's name without its version.
+    var product: Substring { state.withLock { $0.product.prefix { $0 != " " } } }
+    var vhost: String { target.nodes[0].virtualHost }
+
+    func random(in range: ClosedRange<Int>) -> Int { state.withLock { Int.random(in: range, using: &$0.random) } }
+
+    /// Runs one experiment and adds it to the report. If the broker is late, the experiment fails and the drill goes on.
+    /// Other errors end the drill.
+    func check(
+        _ claim: String, did: String, needs: [Precondition] = [], isMain: Bool = false,
+        _ experiment: () async throws -> Outcome
+    ) async throws {
+        change { $0.checks.append(DrillReport.Check(claim: claim, did: did, isMain: isMain)) }
+        var outcome: Outcome
+        do {
+            try needs.forEach(require)
+            try Task.checkCancellation()
+            try await restartAll()
+            outcome = try await experiment()
+        } catch DrillError.skipped(let reason) {
+            outcome = Outcome(holds: true, reason.sentence)
+            outcome.verdict = .skipped
+        } catch DrillError.late(let what, let limit) {
+            outcome = Outcome(holds: false, "\(DrillError.late(what, limit))".sentence)
+        }
+        change { [outcome] report in
+            let last = report.checks.count - 1
+            (report.checks[last].verdict, report.checks[last].saw) = (outcome.verdict, outcome.saw)
+            if outcome.verdict == .skipped { report.checks[last].did = "" }
+            (report.checks[last].figures, report.checks[last].table) = (outcome.figures, outcome.table)
+        }
+        await closeClients()
+    }
+
+    /// Tells what a long experiment has seen so far.
+    func tell(_ saw: String) { change { $0.checks[$0.checks.count - 1].saw = saw } }
+
+    func note(problem: String) { state.withLock { $0.report.problems.append(problem) } }
+
+    private func require(_ need: Precondition) throws {
+        switch need {
+        case .crashes where target.control == nil: throw DrillError.skipped("it needs a crash: \(target.whyNoCrashes)")
+        case .management where target.management.isEmpty:
+            throw DrillError.skipped("it needs the management API (--management)")
+        case .nodes(let count) where nodes.count < count:
+            throw DrillError.skipped("it needs the addresses of \(count) nodes, and has \(nodes.count)")
+        default: break
+        }
+    }
+
+    private func change(_ body: @Sendable (inout DrillReport) -> Void) {
+        let report = state.withLock { state in
+            body(&state.report)
+            state.report.seconds = (.now - begin) / .seconds(1)
+            return state.report
+        }
+        progress(report)
+    }
+
+    /// Connects to every node, finds its name, and checks that nothing else decides the verdicts.
+    func prepare() async throws {
+        for (place, uri) in target.nodes.enumerated() {
+            let client = try await connect(to: DrillNode(place: place, name: "\(uri)", uri: uri))
+            let node = DrillNode(place: place, name: try await name(of: client) ?? "\(uri)", uri: uri)
+            if let same = nodes.first(where: { $0.name == node.name }) {
+                throw DrillError.setup(
+                    "\(same.uri) and \(uri) lead to the same node; give each node's own address once")
+            }
+            state.withLock { state in
+                state.nodes.append(node)
+                state.product = client.product
+            }
+        }
+        await closeClients()
+        // Only the management API shows that the addresses are different nodes of one broker.
+        let size =
+            target.management.isEmpty && nodes.count > 1 ? "\(nodes.count) addresses" : nodes.count.counting("node")
+        let broker = "\(state.withLock { $0.product }), \(size)"
+        change { $0.broker = broker }
+        try await shieldFromPolicies()
+        // A broker tells only a publisher that it has an alarm. This message reaches no queue.
+        _ = try await briefly(at: first) { client in
+            try await client.selectConfirms()
+            return try await client.publishAndWait([0], to: .queue(prefix))
+        }
+    }
+
+    /// An exclusive queue is on the node of its connection, and the management API names that node.
+    private func name(of client: DrillClient) async throws -> String? {
+        guard !target.management.isEmpty else { return nil }
+        let queue = prefix + "node-\(client.node.place)"
+        try await client.call(QueueDeclare(queue: queue, exclusive: true, arguments: .classic))
+        do {
+            return try await wait(for: "a queue", within: .seconds(10)) { try await self.describe(queue) }.node
+        } catch DrillError.late {
+            throw DrillError.setup(
+                "the management API does not list the queues of \(client.node.uri); is it that broker's?")
+        }
+    }
+
+    /// Restarts the nodes that are down, deletes what the drill has declared, and returns the report.
+    func finish() async -> DrillReport {
+        await closeClients()
+        do {
+            try await restartAll()
+        } catch {
+            let names = state.withLock { $0.down.map(\.name).joined(separator: ", ") }
+            note(problem: "\(names.isEmpty ? "A node" : names) may still be down, so start it: \(error).")
+        }
+        do {
+            try await deleteDeclarations()
+        } catch {
+            note(problem: "Queues, exchanges and policies named \(prefix)* may be left: \(error).")
+        }
+        await closeClients()
+        change { $0.finish() }
+        return state.withLock { $0.report }
+    }
+}

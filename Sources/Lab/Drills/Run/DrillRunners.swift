@@ -1,0 +1,69 @@
+import Foundation
+import WarrenAMQPClient
+import WarrenAMQPServer
+package import WarrenDrillModel
+import WarrenEngine
+import WarrenLocalCluster
+import WarrenManagementModel
+
+/// Runs each drill on a new cluster of three nodes in this process, and cuts their power.
+package struct ScratchCluster: DrillRunning {
+    /// Short enough to wait for, and longer than the drill `acks` holds a delivery in its other steps.
+    private static let ackTimeout = Duration.seconds(3)
+
+    private let options: DrillOptions
+
+    package init(options: DrillOptions = DrillOptions()) {
+        self.options = options
+    }
+
+    package func run(_ drill: Drill, progress: @escaping @Sendable (DrillReport) -> Void) async -> DrillReport {
+        var report = DrillReport(drill)
+        do {
+            var node = NodeConfiguration(seed: options.seed)
+            if drill == .acks { node.deliveryAckTimeout = UInt64(Self.ackTimeout / .milliseconds(1)) }
+            let cluster = try await RunningCluster.start(ClusterOptions(allowsFaults: true), template: node)
+            let nodes = Result { try cluster.amqpAddresses.map { try AMQPURI("amqp://\($0)") } }
+            if case .success(let nodes) = nodes {
+                var target = DrillTarget(nodes: nodes, management: [cluster.endpoint], control: PowerSwitch(cluster))
+                target.ackTimeout = drill == .acks ? Self.ackTimeout : nil
+                report = await drill.run(on: target, options: options, progress: progress)
+            }
+            try await cluster.stop()
+            _ = try nodes.get()
+        } catch {
+            report.problems.append("The throw-away cluster failed: \(error).")
+            report.finish()
+        }
+        return report
+    }
+}
+
+/// Runs drills on the broker of a console, and crashes none of its nodes.
+package struct BrokerDrills: DrillRunning {
+    let management: [DrillTarget.Endpoint]
+    /// The vhost of the context; nil for that of the addresses.
+    var vhost: String?
+    let addresses: ProvenAddresses
+
+    package init(management: [DrillTarget.Endpoint], vhost: String? = nil, addresses: @escaping ProvenAddresses) {
+        (self.management, self.vhost, self.addresses) = (management, vhost, addresses)
+    }
+
+    package func run(_ drill: Drill, progress: @escaping @Sendable (DrillReport) -> Void) async -> DrillReport {
+        var report = DrillReport(drill)
+        do throws(EndpointError) {
+            let nodes = try await addresses(vhost)
+            guard !nodes.isEmpty else {
+                throw .notBegun("the drill", reason: "the broker has no AMQP port without TLS")
+            }
+            var target = DrillTarget(nodes: nodes, management: management)
+            target.whyNoCrashes = "the console crashes only its throw-away cluster"
+            return await drill.run(on: target, progress: progress)
+        } catch {
+            report.problems.append("The drill did not begin: \(error.message).")
+            report.finish()
+            return report
+        }
+    }
+}

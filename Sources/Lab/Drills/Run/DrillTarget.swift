@@ -1,0 +1,65 @@
+package import WarrenAMQPClient
+package import WarrenManagementModel
+
+/// The broker that drills run on, and what they may do to it.
+package struct DrillTarget: Sendable {
+    /// A management API.
+    package typealias Endpoint = any Inspecting & Administering
+
+    /// The AMQP address of each node, all with the same vhost; never empty.
+    package let nodes: [AMQPURI]
+    /// The management API of one node or of several. Without it, steps that need a policy are skipped.
+    package var management: [Endpoint]
+    /// Crashes and restarts nodes. Without it, steps that need a crash are skipped.
+    package var control: (any NodeControl)?
+    /// What a report says of steps that are skipped without ``control``.
+    package var whyNoCrashes = "no way to crash a node was given"
+    /// The broker's time limit for an ack, if it is short enough to wait for.
+    package var ackTimeout: Duration?
+
+    /// A broker with at least one node.
+    package init(nodes: [AMQPURI], management: [Endpoint] = [], control: (any NodeControl)? = nil) {
+        precondition(!nodes.isEmpty, "a drill needs a node")
+        self.nodes = nodes
+        self.management = management
+        self.control = control
+    }
+}
+
+/// A node of a ``DrillTarget``.
+package struct DrillNode: Hashable, Sendable {
+    /// Its place among the target's nodes, from 0.
+    package let place: Int
+    /// Its name in the management API, such as rabbit@mq-1. Without that API: "HOST:PORT".
+    package let name: String
+    /// Its AMQP address.
+    package let uri: AMQPURI
+}
+
+/// Crashes nodes and starts them again. Several restarts may run at once.
+package protocol NodeControl: Sendable {
+    /// Whether a crash also loses what the operating system has not written to the disk.
+    var cutsPower: Bool { get }
+
+    /// Ends a node without a shutdown.
+    func crash(_ node: DrillNode) async throws
+
+    /// Starts a crashed node. It need not accept clients yet when this returns.
+    func restart(_ node: DrillNode) async throws
+}
+
+/// Cuts the power of the nodes of Warren's own cluster.
+package struct PowerSwitch: NodeControl {
+    private let cluster: any FaultInjecting
+
+    package init(_ cluster: any FaultInjecting) { self.cluster = cluster }
+
+    /// True.
+    package var cutsPower: Bool { true }
+
+    /// Ends the node, and takes from its files what it has not synced.
+    package func crash(_ node: DrillNode) async throws { try await cluster.inject(.node(node.name, .powerLoss)) }
+
+    /// Starts the node from its files.
+    package func restart(_ node: DrillNode) async throws { try await cluster.inject(.node(node.name, .restart)) }
+}

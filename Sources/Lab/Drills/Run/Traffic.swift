@@ -1,0 +1,177 @@
+internal import Synchronization
+internal import WarrenAMQPClient
+
+/// Publishers and consumers as a careful application has them, while nodes crash. A publisher sends again what was not
+/// confirmed, a consumer acknowledges after its work, and both connect to the next node when theirs fails.
+final class Traffic: Sendable {
+    /// What became of each message.
+    struct Books {
+        /// For each number: whether a publisher has seen its confirm, and how often a consumer has processed it.
+        private(set) var messages: [(isConfirmed: Bool, deliveries: UInt8)] = []
+        private(set) var confirmed = 0
+        /// Publishes of a message that was published before.
+        fileprivate(set) var resent = 0
+        /// Messages that were processed at least once, and more than once.
+        private(set) var delivered = 0
+        private(set) var duplicated = 0
+        /// The longest time between two confirms.
+        var longestPause = Duration.zero
+        private var confirmedAt: ContinuousClock.Instant?
+        /// Messages whose publish has failed, or whose confirm is unknown.
+        fileprivate var unconfirmed: [Int] = []
+        fileprivate var isPublishing = true
+        fileprivate var wantedCrashes: Set<Role> = []
+
+        var sent: Int { messages.count }
+        /// Confirmed messages that were never processed.
+        var missing: Int { messages.count { $0.isConfirmed && $0.deliveries == 0 } }
+
+        mutating func newNumbers(_ count: Int) -> Range<Int> {
+            messages += repeatElement((isConfirmed: false, deliveries: UInt8(0)), count: count)
+            return messages.count - count..<messages.count
+        }
+
+        mutating func confirm(_ number: Int, at time: ContinuousClock.Instant) {
+            messages[number].isConfirmed = true
+            confirmed += 1
+            if let confirmedAt { longestPause = max(longestPause, time - confirmedAt) }
+            confirmedAt = max(time, confirmedAt ?? time)
+        }
+
+        mutating func process(_ number: Int) {
+            guard messages.indices.contains(number), messages[number].deliveries < 2 else { return }
+            messages[number].deliveries += 1
+            if messages[number].deliveries == 1 { delivered += 1 } else { duplicated += 1 }
+        }
+    }
+
+    enum Role { case publisher, consumer }
+
+    /// Each publisher sends so many messages in each step, if fewer than `window` are unconfirmed: 2,000 a second at most.
+    private static let (step, batch, window) = (Duration.milliseconds(5), 10, 500)
+    /// Without an answer for so long, a publisher changes to the next node.
+    private static let silence = Duration.seconds(5)
+    private static let prefetch = 100
+
+    private let bench: DrillRun
+    private let route: DrillClient.Route
+    private let queue: String
+    private let state = Mutex(Books())
+
+    /// Traffic for a queue, directly or through an exchange.
+    init(_ bench: DrillRun, queue: String, exchange: String = "") {
+        (self.bench, self.queue) = (bench, queue)
+        route = DrillClient.Route(exchange: exchange, key: queue)
+    }
+
+    var books: Books { state.withLock { $0 } }
+
+    /// Runs clients that begin at these nodes, while `meanwhile` does its crashes. Then it waits until every message is
+    /// confirmed, and takes what is left in the queue.
+    func run(publishers: [DrillNode], consumers: [DrillNode] = [], meanwhile: () async throws -> Void) async throws {
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            for node in publishers { group.addTask { await self.keepConnected(from: node, self.publish) } }
+            for node in consumers { group.addTask { await self.keepConnected(from: node, self.consume) } }
+            defer { group.cancelAll() }
+            try await meanwhile()
+            state.withLock { $0.isPublishing = false }
+            try await bench.wait(for: "the confirms of all messages") {
+                state.withLock { $0.confirmed == $0.sent } ? true : nil
+            }
+            if !consumers.isEmpty { try await waitWhileDelivering() }
+        }
+        let rest = try await bench.drain(queue, at: bench.running[0])
+        state.withLock { books in for number in rest { books.process(number) } }
+    }
+
+    /// Waits until so many more messages are confirmed.
+    func waitForConfirms(_ count: Int) async throws {
+        let wanted = state.withLock { $0.confirmed } + count
+        try await bench.wait(for: "\(count) more confirms") { state.withLock { $0.confirmed } >= wanted ? true : nil }
+    }
+
+    /// Forgets the pauses so far.
+    func beginOutage() { state.withLock { $0.longestPause = .zero } }
+
+    /// Lets the next client that has messages under way die with them, and waits for that.
+    func crash(_ role: Role) async throws {
+        state.withLock { _ = $0.wantedCrashes.insert(role) }
+        try await bench.wait(for: "a client at work") {
+            state.withLock { $0.wantedCrashes.contains(role) } ? nil : true
+        }
+    }
+
+    private func mustCrash(_ role: Role) -> Bool { state.withLock { $0.wantedCrashes.remove(role) != nil } }
+
+    /// Deliveries that a crashed client held come back a moment later, so the last reading of the queue could miss them.
+    private func waitWhileDelivering() async throws {
+        var (before, since) = (-1, ContinuousClock.now)
+        while .now - since < DrillRun.patience / 2 {
+            let (delivered, sent) = state.withLock { ($0.delivered, $0.sent) }
+            if delivered == sent { return }
+            if delivered != before { (before, since) = (delivered, .now) }
+            try await Task.sleep(for: .milliseconds(20))
+        }
+    }
+
+    private func keepConnected(from node: DrillNode, _ work: (DrillNode) async throws -> Void) async {
+        let nodes = bench.nodes
+        var place = node.place
+        while !Task.isCancelled {
+            do {
+                try await work(nodes[place % nodes.count])
+            } catch {
+                // Every error of a client means the same here: try the next node. The books show what was lost.
+                place += 1
+                try? await Task.sleep(for: .milliseconds(20))
+            }
+        }
+    }
+
+    private func publish(at node: DrillNode) async throws {
+        var open: Set<Int> = []
+        defer { state.withLock { $0.unconfirmed += open.sorted() } }
+        try await bench.briefly(at: node) { client in
+            try await client.selectConfirms()
+            var answeredAt = ContinuousClock.now
+            while true {
+                let numbers = state.withLock { books in
+                    books.resent += books.unconfirmed.count
+                    let wantsNew = books.isPublishing && open.count < Self.window
+                    return exchange(&books.unconfirmed, with: []) + books.newNumbers(wantsNew ? Self.batch : 0)
+                }
+                if open.isEmpty { answeredAt = .now }
+                open.formUnion(numbers)
+                client.publish(numbers, to: route)
+                try await Task.sleep(for: Self.step)
+                if !numbers.isEmpty, mustCrash(.publisher) { return await client.crash() }
+                let answers = client.takeAnswers()
+                for answer in answers where answer.kind == .confirmed {
+                    open.remove(answer.number)
+                    answeredAt = answer.at
+                    state.withLock { $0.confirm(answer.number, at: answer.at) }
+                }
+                if let end = client.end { throw end }
+                // After the loss of a node, some channels of RabbitMQ 3.10 refuse every message; a new one accepts them.
+                guard answers.confirmed == answers.count, .now - answeredAt < Self.silence else {
+                    throw DrillError.late("a confirm", Self.silence)
+                }
+            }
+        }
+    }
+
+    private func consume(at node: DrillNode) async throws {
+        try await bench.briefly(at: node) { client in
+            try await client.consume(queue, prefetch: Self.prefetch, acks: .byHand)
+            while true {
+                let deliveries = try await client.takeDeliveries(waitingFor: "a delivery")
+                // A consumer that dies has done a part of its work, and has acknowledged none of it.
+                let isDying = mustCrash(.consumer)
+                let done = isDying ? deliveries.prefix(deliveries.count / 2) : deliveries[...]
+                state.withLock { books in for delivery in done { books.process(delivery.number) } }
+                if isDying { return await client.crash() }
+                if let last = deliveries.last { client.acknowledge(through: last) }
+            }
+        }
+    }
+}

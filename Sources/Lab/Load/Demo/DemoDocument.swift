@@ -1,0 +1,58 @@
+internal import WarrenAMQP
+
+/// What the messages of a flow say, as JSON.
+enum DemoDocument: Sendable {
+    case order(currency: String)
+    case invoice, mail, payment, booking, login
+
+    /// A publisher takes turns with this many bodies, so that publishing only writes an id.
+    private static let variantCount = 31
+    private static let customers = ["Ada", "Bruno", "Chen", "Dara", "Emeka", "Freya", "Goran"]
+    private static let goods = [("teapot", 2450), ("mug", 890), ("green tea", 620), ("kettle", 3900), ("honey", 540)]
+
+    /// The bodies that a publisher takes turns with. Each begins with room for a ``DemoMessage``.
+    func bodies(with flaw: DemoFlaw? = nil) -> [[UInt8]] {
+        (0..<Self.variantCount).map { Array((DemoMessage.blank + "," + members($0, flaw) + "}").utf8) }
+    }
+
+    /// The properties of a service's messages.
+    static func properties(of service: DemoService) -> BasicProperties {
+        BasicProperties(contentType: "application/json", deliveryMode: 2, appID: service.name)
+    }
+
+    private func members(_ variant: Int, _ flaw: DemoFlaw?) -> String {
+        let name = Self.customers[variant % Self.customers.count]
+        let (item, cents) = Self.goods[variant % Self.goods.count]
+        let count = 1 + variant % 3
+        let total = "\(Double(cents * count) / 100)"
+        return switch self {
+        case .order(let currency):
+            #""customer":"\#(name)","items":[{"name":"\#(item)","count":\#(count)}],"total":\#(total),"#
+                + #""currency":"\#(currency)","status":"\#(flaw?.rawValue ?? "paid")""#
+        case .invoice: #""customer":"\#(name)","total":\#(total),"due_in_days":14"#
+        case .mail: #""to":"\#(name.lowercased())@example.com","subject":"Your \#(item) is on its way""#
+        case .payment: #""customer":"\#(name)","amount":\#(total),"method":"card""#
+        case .booking: #""account":"sales","amount":\#(total)"#
+        case .login: #""event":"login","customer":"\#(name)""#
+        }
+    }
+}
+
+/// Why the warehouse does not take an order. The cause has passed when the user sends the dead letter back.
+enum DemoFlaw: String, CaseIterable, Sendable {
+    /// The consumer rejects the order.
+    case unpaid = "card declined"
+    /// The consumer requeues the order until the queue's delivery limit is reached.
+    case outOfStock = "out of stock"
+
+    /// The queue's `x-delivery-limit`. A sound order that meets a few crashes stays below it.
+    static let deliveryLimit: Int32 = 5
+    /// Only a publisher's first orders have flaws, so the dead letters do not pile up.
+    static let lastFlawed: UInt64 = 600
+
+    /// The flaw of a publisher's order with this number; nil for a sound order.
+    init?(order number: UInt64) {
+        guard number <= Self.lastFlawed, number.isMultiple(of: 13) else { return nil }
+        self = number.isMultiple(of: 4) ? .outOfStock : .unpaid
+    }
+}

@@ -1,0 +1,47 @@
+internal import NIOCore
+internal import Synchronization
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+
+/// Declares the demo's exchanges, queues and bindings.
+struct DemoTopology: Sendable {
+    let uris: [AMQPURI]
+    let group: any EventLoopGroup
+
+    /// Declares everything, each queue on its home node. Tries again until it succeeds or the task is cancelled, but
+    /// not if an object exists with other settings. Returns the broker's words for each such object.
+    @discardableResult
+    func declareAll() async -> [String] {
+        let conflicts = Mutex<[String]>([])
+        for flow in DemoFlow.all {
+            await DemoLine(uris: uris, service: DemoService("shop-setup", node: flow.home), group: group).once {
+                channel in
+                do {
+                    try await declare(flow, on: channel)
+                } catch ClientError.refused(ReplyCode.preconditionFailed.rawValue, let text) {
+                    conflicts.withLock { $0.append(text) }
+                }
+            }
+        }
+        return conflicts.withLock { $0 }
+    }
+
+    /// Declares the exchanges and a flow's queue with its bindings; on a channel of any node.
+    func declare(_ flow: DemoFlow, on channel: ClientChannel) async throws {
+        for (name, type) in DemoFlow.exchanges {
+            try await channel.call(ExchangeDeclare(exchange: name, type: type, durable: true))
+        }
+        var arguments = FieldTable()
+        if flow.kind == .quorum { arguments["x-queue-type"] = .string("quorum") }
+        arguments["x-max-length"] = .int32(flow.maxLength)
+        if !flow.dropsOldest { arguments["x-overflow"] = .string("reject-publish") }
+        if let exchange = flow.deadLetterExchange {
+            arguments["x-dead-letter-exchange"] = .string(exchange)
+            arguments["x-delivery-limit"] = .int32(DemoFlaw.deliveryLimit)
+        }
+        try await channel.call(QueueDeclare(queue: flow.queue, durable: true, arguments: arguments))
+        for (exchange, key, queue) in DemoFlow.bindings where queue == flow.queue {
+            try await channel.call(QueueBind(queue: queue, exchange: exchange, routingKey: key))
+        }
+    }
+}

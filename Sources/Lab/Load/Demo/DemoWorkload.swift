@@ -1,0 +1,160 @@
+internal import NIOCore
+internal import NIOPosix
+internal import WarrenAMQP
+package import WarrenAMQPClient
+package import WarrenManagementModel
+
+/// The traffic of `warren demo`: a small shop over real AMQP connections on loopback, spread over the nodes of a
+/// cluster.
+///
+/// The shop has four problems, and the user can repair each. Invoices overflow because their consumer is slow. Payments
+/// are stuck because their consumer never acknowledges. Some of the first orders are dead-lettered. An audit log goes
+/// to an exchange without bindings. Each service has its own connection; if its node or link fails, the service
+/// reconnects to its node or the next one.
+///
+/// ```swift
+/// let workload = DemoWorkload(uris: cluster.amqpAddresses.map { try AMQPURI("amqp://\($0)") })
+/// let traffic = Task { await workload.run() }
+/// print(workload.counts)   // confirmed 4711, lost 0, duplicated 0
+/// ```
+package struct DemoWorkload: Sendable {
+    private let uris: [AMQPURI]
+    private let rate: Double
+    let books = DeliveryAudits(DemoFlow.all)
+    private let repairs = DemoRepairs()
+    private let beat = DemoBeat()
+
+    /// A workload for the nodes at `uris`, at least one. `rate` multiplies the number of messages.
+    package init(uris: [AMQPURI], rate: Double = 1) {
+        precondition(!uris.isEmpty, "a workload needs a node")
+        self.uris = uris
+        self.rate = rate
+    }
+
+    /// The policies for its queues, which the caller must set before ``run()``. They mirror the classic queue
+    /// `payments`.
+    package static let policies = [
+        PolicyInfo(
+            vhost: "/", name: "ha-payments", pattern: "^payments$", appliesTo: "queues",
+            definition: ["ha-mode": "all", "ha-sync-mode": "automatic"])
+    ]
+
+    /// What its publishers and consumers have counted since they began.
+    package var counts: ClusterTimeline.Clients {
+        let counts = books.counts
+        return ClusterTimeline.Clients(
+            confirmed: counts.confirmed, lost: counts.lost, duplicated: counts.duplicated)
+    }
+
+    /// The user has purged a queue: its messages do not count as lost, and its slow consumer keeps up from now on.
+    package func purged(_ queue: String) {
+        _ = books.write(queue) { $0.queueEmptied() }
+        if let flow = DemoFlow.all.first(where: { $0.queue == queue }), case .slow? = flow.trouble {
+            repairs.repair(flow)
+        }
+    }
+
+    /// While the timeline of the confirms is on the screen, the publishers send every 10 ms instead of every 100 ms. Their
+    /// rate stays the same.
+    package func timeline(isShown: Bool) { beat.set(isWatched: isShown) }
+
+    /// Time between two checks for missing messages.
+    private static let lookInterval = Duration.milliseconds(250)
+
+    /// Declares the shop on a broker that may have older objects. Returns the broker's words for the first object that
+    /// exists with other settings; nil if the shop can run.
+    package func conflict() async -> String? {
+        await DemoTopology(uris: uris, group: MultiThreadedEventLoopGroup.singleton).declareAll().first
+    }
+
+    /// Declares the demo's queues and runs its traffic until the task is cancelled.
+    package func run() async { await run(until: nil, draining: .zero) }
+
+    /// Runs until `end` returns. Then it stops publishing and waits for undelivered messages, at most for `draining`.
+    func run(until end: (@Sendable () async -> Void)?, draining: Duration) async {
+        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        let topology = DemoTopology(uris: uris, group: group)
+        await topology.declareAll()
+        let taking = Task { await consume(topology) }
+        let publishing = Task { await publish(group) }
+        await withTaskCancellationHandler {
+            if let end {
+                await end()
+                publishing.cancel()
+                await publishing.value
+                await drain(for: draining)
+                taking.cancel()
+            }
+            await publishing.value
+            await taking.value
+        } onCancel: {
+            publishing.cancel()
+            taking.cancel()
+        }
+        // All clients have ended, so a failure here has no effect.
+        try? await group.shutdownGracefully()
+    }
+
+    private func consume(_ topology: DemoTopology) async {
+        await withTaskGroup(of: Void.self) { tasks in
+            for flow in DemoFlow.all {
+                for service in flow.consumers {
+                    let consumer = DemoConsumer(flow: flow, books: books, repairs: repairs, topology: topology)
+                    tasks.addTask { await line(service, topology.group).keep(consumer.run) }
+                }
+            }
+            tasks.addTask {
+                while !Task.isCancelled {
+                    books.look()
+                    try? await Task.sleep(for: Self.lookInterval)
+                }
+            }
+        }
+    }
+
+    private func publish(_ group: any EventLoopGroup) async {
+        await withTaskGroup(of: Void.self) { tasks in
+            for flow in DemoFlow.all {
+                for (number, service) in flow.publishers.enumerated() {
+                    let publisher = DemoPublisher(flow: flow, publisher: number, rate: rate, books: books, beat: beat)
+                    tasks.addTask { await line(service, group).keep(publisher.run) }
+                }
+            }
+            tasks.addTask { await line(DemoFlow.unheard.service, group).keep(publishUnheard) }
+        }
+    }
+
+    private func line(_ service: DemoService, _ group: any EventLoopGroup) -> DemoLine {
+        DemoLine(uris: uris, service: service, group: group)
+    }
+
+    /// Publishes to an exchange without bindings, without confirms.
+    @Sendable
+    private func publishUnheard(_ channel: ClientChannel, _ ending: DemoLine.Ending) async throws {
+        let template = PublishTemplate(
+            exchange: DemoFlow.unheard.exchange, routingKey: "",
+            properties: DemoDocument.properties(of: DemoFlow.unheard.service))
+        let bodies = DemoDocument.login.bodies()
+        let ticking = Task {
+            var pace = DemoPace(perSecond: DemoFlow.unheard.perSecond)
+            while !Task.isCancelled {
+                let count = pace.due(at: DeliveryAudits.now)
+                channel.onLoop { channel in
+                    for body in bodies.shuffled().prefix(count) {
+                        body.withUnsafeBytes { channel.publish(template, body: $0) }
+                    }
+                }
+                try await Task.sleep(for: .milliseconds(100))
+            }
+        }
+        defer { ticking.cancel() }
+        try await channel.call(BasicQos())
+        try await ending.wait()
+    }
+
+    private func drain(for span: Duration) async {
+        let end = ContinuousClock.now + span
+        while books.awaited > 0, ContinuousClock.now < end { try? await Task.sleep(for: .milliseconds(20)) }
+        books.close()
+    }
+}

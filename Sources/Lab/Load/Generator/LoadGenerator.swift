@@ -1,0 +1,99 @@
+internal import NIOCore
+internal import NIOPosix
+internal import WarrenAMQP
+package import WarrenAMQPClient
+
+/// Publishes and consumes according to a plan, and measures rates and latencies.
+///
+/// It uses its own queues with unique names, and deletes them at the end, also after an error.
+package struct LoadGenerator: Sendable {
+    private let uri: AMQPURI
+    private let plan: LoadPlan
+    private let serverProcess: Int32?
+    private let progressInterval: Duration
+    /// The beginning of the names of its queues.
+    package var prefix = "warren.perf."
+
+    /// A generator for one broker. With `serverProcess`, the broker's process id on this machine, it measures the
+    /// broker's CPU time too. It reports progress about once per `progressInterval`.
+    package init(
+        uri: AMQPURI, plan: LoadPlan, serverProcess: Int32? = nil, progressInterval: Duration = .seconds(1)
+    ) {
+        self.uri = uri
+        self.plan = plan
+        self.serverProcess = serverProcess
+        self.progressInterval = progressInterval
+    }
+
+    /// Runs one round.
+    /// - Throws: The broker's refusal; cancelling the task ends the round and deletes its queues.
+    package func run(progress: @escaping @Sendable (LoadProgress) -> Void = { _ in }) async throws -> LoadReport {
+        // One thread for publishers and one for consumers: on two cores, more would take CPU time from the broker.
+        let publishing = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        let consuming = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        do {
+            let report = try await run(publishing, consuming, progress)
+            try await publishing.shutdownGracefully()
+            try await consuming.shutdownGracefully()
+            return report
+        } catch {
+            try? await publishing.shutdownGracefully()
+            try? await consuming.shutdownGracefully()
+            throw error
+        }
+    }
+
+    private func run(
+        _ publishing: any EventLoopGroup, _ consuming: any EventLoopGroup,
+        _ progress: @escaping @Sendable (LoadProgress) -> Void
+    ) async throws -> LoadReport {
+        progress(LoadProgress(.preparing))
+        let queues = LoadQueues(plan: plan, prefix: prefix)
+        let control = try await ClientConnection.open(uri, on: consuming)
+        let result: Result<LoadReport, any Error>
+        do {
+            try await queues.declare(on: control)
+            let round = try await prepare(queues, control.product, publishing, consuming)
+            result = .success(try await round.run(progress: progress, every: progressInterval))
+        } catch {
+            result = .failure(error)
+        }
+        progress(LoadProgress(.deleting))
+        // Ignore an error of the deletion: the result of the round says more.
+        try? await queues.delete(on: control)
+        await control.close()
+        return try result.get()
+    }
+
+    /// Opens all connections and starts the consumers, so that publishing can begin.
+    private func prepare(
+        _ queues: LoadQueues, _ product: String, _ publishing: any EventLoopGroup, _ consuming: any EventLoopGroup
+    ) async throws -> LoadRound {
+        var round = LoadRound(plan: plan, broker: uri.description, product: product, serverProcess: serverProcess)
+        for number in 0..<plan.consumers {
+            try Task.checkCancellation()
+            let connection = try await ClientConnection.open(uri, on: consuming)
+            round.connections.append(connection)
+            let channel = try await connection.openChannel()
+            if plan.prefetch > 0 { try await channel.call(BasicQos(prefetchCount: plan.prefetch)) }
+            let consumer = LoadConsumer(plan: plan, channel: channel)
+            await consumer.attach()
+            let own = queues.names(ofConsumer: number, of: plan.consumers)
+            try await channel.call(all: own.map { BasicConsume(queue: $0, noAck: plan.ackBatch == 0) })
+            round.consumers.append(consumer)
+        }
+        let properties = BasicProperties(deliveryMode: plan.isPersistent ? 2 : nil)
+        let templates = queues.names.map { PublishTemplate(routingKey: $0, properties: properties) }
+        for number in 0..<plan.publishers {
+            try Task.checkCancellation()
+            let connection = try await ClientConnection.open(uri, on: publishing)
+            round.connections.append(connection)
+            let channel = try await connection.openChannel()
+            if plan.confirmWindow > 0 { try await channel.call(ConfirmSelect()) }
+            if plan.transactionSize > 0 { try await channel.call(TxSelect()) }
+            let first = queues.firstIndex(ofPublisher: number, of: plan.publishers)
+            round.publishers.append(LoadPublisher(plan: plan, templates: templates, first: first, channel: channel))
+        }
+        return round
+    }
+}

@@ -1,0 +1,59 @@
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+
+/// The queues of one round, and their distribution over consumers and publishers.
+struct LoadQueues {
+    /// Their names.
+    let names: [String]
+    private let isDurable: Bool
+    private let arguments: FieldTable
+    /// Channels that queues are declared and deleted on.
+    private static let lanes = 32
+
+    /// The queues for a plan, with unique names that begin with a prefix.
+    init(plan: LoadPlan, prefix: String) {
+        let stem = "\(prefix)\(UInt64.random(in: .min ... .max))"
+        names = plan.queues == 1 ? [stem] : (0..<plan.queues).map { "\(stem).\($0)" }
+        // A quorum queue is always durable.
+        isDurable = plan.isPersistent || plan.queueType == "quorum"
+        arguments = plan.queueType.map { ["x-queue-type": .string($0)] } ?? FieldTable()
+    }
+
+    /// Declares all queues. Throws the broker's refusal; some queues may exist then.
+    func declare(on connection: ClientConnection) async throws {
+        try await onLanes(of: connection) { QueueDeclare(queue: $0, durable: isDurable, arguments: arguments) }
+    }
+
+    /// Deletes all queues that exist.
+    func delete(on connection: ClientConnection) async throws {
+        try await onLanes(of: connection) { QueueDelete(queue: $0) }
+    }
+
+    /// Calls a method for each queue, on several channels at once. A broker answers the methods of one channel one
+    /// after the other, each after its change is on disk; the changes of several channels reach the disk together.
+    private func onLanes(
+        of connection: ClientConnection, _ method: (String) -> some MethodPayload & Sendable
+    ) async throws {
+        let lanes = min(Self.lanes, names.count)
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            for lane in 0..<lanes {
+                let methods = stride(from: lane, to: names.count, by: lanes).map { method(names[$0]) }
+                group.addTask {
+                    try await connection.openChannel().call(all: methods)
+                }
+            }
+            try await group.waitForAll()
+        }
+    }
+
+    /// The queues of one consumer. All queues have the same number of consumers, and all consumers the same number of
+    /// queues, give or take one.
+    func names(ofConsumer consumer: Int, of consumers: Int) -> [String] {
+        consumers >= names.count
+            ? [names[consumer % names.count]]
+            : stride(from: consumer, to: names.count, by: consumers).map { names[$0] }
+    }
+
+    /// The index of the queue with which a publisher begins: publishers begin with different queues.
+    func firstIndex(ofPublisher publisher: Int, of publishers: Int) -> Int { publisher * names.count / publishers }
+}

@@ -1,0 +1,44 @@
+/// An experiment that proves or refutes one claim about a broker's reliability. The module `Drills` runs it; the audit
+/// and the console name it.
+package enum Drill: String, CaseIterable, Sendable, Codable {
+    /// `tx.commit` and `tx.rollback`.
+    case transactions
+    /// Publisher confirms.
+    case confirms
+    /// Durable exchanges and queues, and persistent messages.
+    case durability
+    /// Consumer acknowledgements.
+    case acks
+    /// `basic.qos`.
+    case prefetch
+    /// Classic queues in a cluster.
+    case cluster
+    /// Mirrored classic queues.
+    case mirrored
+    /// Quorum queues.
+    case quorum
+    /// All mechanisms together.
+    case endToEnd = "end-to-end"
+
+    /// What the drill puts to the test, in one sentence.
+    package var claim: String {
+        switch self {
+        case .transactions: "A transaction happens as a whole or not at all."
+        case .confirms: "A confirm means that the broker has stored the message."
+        case .durability: "Persistent messages in durable queues survive a restart."
+        case .acks: "Manual acks bring back what a crashed consumer held."
+        case .prefetch: "A consumer holds at most its prefetch."
+        case .cluster: "Every node knows a classic queue; only one has its messages."
+        case .mirrored: "A mirror in sync loses nothing; one out of sync does."
+        case .quorum: "A quorum queue loses nothing that it has confirmed."
+        case .endToEnd: "Confirms, quorum queues and acks survive random crashes."
+        }
+    }
+}
+
+/// Runs drills for the console, which has no AMQP client of its own.
+package protocol DrillRunning: Sendable {
+    /// Runs a drill, removes what it has declared, and returns its report. `progress` gets the report so far before each
+    /// step. If the task is cancelled, the drill cleans up and its verdict is ``DrillReport/Verdict/unfinished``.
+    func run(_ drill: Drill, progress: @escaping @Sendable (DrillReport) -> Void) async -> DrillReport
+}

@@ -1,0 +1,87 @@
+/// What a drill did and saw, and its verdict.
+package struct DrillReport: Hashable, Sendable, Codable {
+    /// The answer to a claim, from the mildest to the worst.
+    package enum Verdict: String, CaseIterable, Comparable, Sendable, Codable {
+        /// The experiment is not possible here.
+        case skipped
+        /// The experiment only measures: no figure would break a promise.
+        case measured
+        /// The broker did what the claim says.
+        case holds
+        /// The claim is false, and the broker's documentation says so.
+        case failsAsDocumented = "fails as documented"
+        /// The experiment was stopped, or broke off for a reason that says nothing about the claim.
+        case unfinished
+        /// The broker broke its promise.
+        case fails
+
+        /// Whether the left one is milder.
+        package static func < (left: Verdict, right: Verdict) -> Bool {
+            allCases.firstIndex(of: left) ?? 0 < allCases.firstIndex(of: right) ?? 0
+        }
+    }
+
+    /// One experiment of a drill.
+    package struct Check: Hashable, Sendable, Codable {
+        /// What it tests.
+        package var claim: String
+        /// The steps of the experiment; empty if it was skipped. Without a verdict, not all of them were done.
+        package var did: String
+        /// Whether the drill's claim stays untested without it.
+        package var isMain: Bool
+        /// What it saw, or why it was skipped.
+        package var saw = ""
+        /// Its verdict; nil while it runs.
+        package var verdict: Verdict?
+        /// The numbers of `saw` and `table` by name, for scripts.
+        package var figures: [String: Double] = [:]
+        /// More of what it saw.
+        package var table: Table?
+
+        /// An experiment that has not ended.
+        package init(claim: String, did: String, isMain: Bool = false) {
+            self.claim = claim
+            self.did = did
+            self.isMain = isMain
+        }
+    }
+
+    /// A small table, and a bar chart of one of its figures.
+    package struct Table: Hashable, Sendable, Codable {
+        /// The titles of the columns.
+        package var heads: [String]
+        /// The cells, row by row.
+        package var rows: [[String]]
+        /// The length of a bar behind each row, in any unit; empty for no chart.
+        package var bars: [Double]
+
+        /// A table, by default without a chart.
+        package init(_ heads: [String], rows: [[String]] = [], bars: [Double] = []) {
+            self.heads = heads
+            self.rows = rows
+            self.bars = bars
+        }
+    }
+
+    package let drill: Drill
+    /// Where it ran: "RabbitMQ 4.3.6, 3 nodes".
+    package var broker = ""
+    /// Its experiments so far.
+    package var checks: [Check] = []
+    /// What went wrong outside the experiments, such as a queue that could not be deleted.
+    package var problems: [String] = []
+    /// How long it has taken.
+    package var seconds = 0.0
+    /// The worst verdict of its experiments; nil while it runs.
+    package private(set) var verdict: Verdict?
+
+    /// The report of a drill that begins.
+    package init(_ drill: Drill) { self.drill = drill }
+
+    /// Gives the verdict. With a problem it is at best ``Verdict/unfinished``, and it does not hold if its main
+    /// experiment was skipped.
+    package mutating func finish() {
+        verdict = (checks.map { $0.verdict ?? .unfinished } + [problems.isEmpty ? .skipped : .unfinished]).max()
+        if verdict == .holds, checks.contains(where: { $0.isMain && $0.verdict == .skipped }) { verdict = .skipped }
+    }
+}

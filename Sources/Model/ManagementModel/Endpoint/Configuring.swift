@@ -1,0 +1,102 @@
+/// An endpoint whose users, permissions, limits, parameters and definitions can be read and changed.
+package protocol Configuring: Sendable {
+    /// The settings of some kinds, by vhost, kind and name: of one vhost or of all that the user may see, and with one
+    /// name or with any. Users come with the hashes of their passwords.
+    /// - Throws: ``EndpointError/notFound(_:)`` if the vhost does not exist.
+    func settings(_ kinds: [Setting.Kind], vhost: String?, name: String?) async throws(EndpointError) -> [Setting]
+
+    /// Stores settings, in place of those with the same IDs. Nothing is stored if one of them is
+    /// ``EndpointError/refused(_:reason:)``, or if its vhost or user is ``EndpointError/notFound(_:)``. A remote endpoint
+    /// sends them one by one, so those before the error stay.
+    func set(_ settings: [Setting]) async throws(EndpointError)
+
+    /// Removes settings. One that is not there is no error.
+    func clear(_ ids: [Setting.ID]) async throws(EndpointError)
+
+    /// The parameters of all components in one vhost, or in all. Their values may hold passwords.
+    func runtimeParameters(vhost: String?) async throws(EndpointError) -> [ParameterInfo]
+
+    /// Stores a parameter, in place of the one with the same vhost, component and name.
+    /// - Throws: `refused` if the component is unknown or the value is invalid.
+    func setRuntimeParameter(_ parameter: ParameterInfo, vhost: String) async throws(EndpointError)
+
+    /// Removes a parameter. One that is not there is no error.
+    func clearRuntimeParameter(component: String, _ id: ObjectID) async throws(EndpointError)
+
+    /// The definitions of the broker, or of one vhost.
+    /// - Throws: `notFound` if the vhost does not exist.
+    func definitions(vhost: String?) async throws(EndpointError) -> BrokerDefinitions
+
+    /// Adds definitions to the broker, or their exchanges, queues, bindings, policies and parameters to one vhost.
+    /// Settings and policies replace those of the same name; exchanges and queues that exist stay as they are. Nothing
+    /// changes if any item is ``EndpointError/refused(_:reason:)``. After another error a part may be there, and the
+    /// same call adds the rest.
+    func add(_ definitions: BrokerDefinitions, vhost: String?) async throws(EndpointError)
+}
+
+/// For a broker without plugins, whose only parameters are limits and operator policies.
+extension Configuring {
+    /// The limits of vhosts and the operator policies, in the form of parameters.
+    package func runtimeParameters(vhost: String?) async throws(EndpointError) -> [ParameterInfo] {
+        try await settings([.vhostLimit, .operatorPolicy], vhost: vhost, name: nil).parameters
+    }
+
+    /// Stores the settings that the parameter stands for, and removes those that only its old value had.
+    package func setRuntimeParameter(_ parameter: ParameterInfo, vhost: String) async throws(EndpointError) {
+        let new = try parameter.settings(in: vhost)
+        let old = try await settingIDs(component: parameter.component, ObjectID(vhost: vhost, name: parameter.name))
+        try await set(new)
+        try await clear(old.filter { !new.map(\.id).contains($0) })
+    }
+
+    /// Removes the settings that the parameter stands for.
+    package func clearRuntimeParameter(component: String, _ id: ObjectID) async throws(EndpointError) {
+        try await clear(try await settingIDs(component: component, id))
+    }
+
+    private func settingIDs(component: String, _ id: ObjectID) async throws(EndpointError) -> [Setting.ID] {
+        try await runtimeParameters(vhost: id.vhost).first { $0.component == component && $0.name === id.name }?
+            .settings(in: id.vhost).map(\.id) ?? []
+    }
+}
+
+/// An endpoint that a server offers to the broker's users, each with their own rights.
+package protocol Authorizing: Sendable {
+    /// What the server needs to let a user in; nil if there is no such user.
+    func account(of user: String) async throws(EndpointError) -> Account?
+
+    /// The same endpoint for one user. Its lists hold only what that user may see, and it throws
+    /// ``EndpointError/forbidden(_:tagNeeded:)`` for an operation that the user's permissions do not allow. The server
+    /// must check the user's tags.
+    func acting(as account: Account) -> Self
+}
+
+/// A user of the management API, and what that user may see (RabbitMQ, "Management Plugin": access and permissions).
+package struct Account: Hashable, Sendable {
+    /// The user, with the hash of the password.
+    package let user: UserInfo
+    private let tags: EndpointUser
+    private let permitted: Set<ExactName>
+
+    /// A user who has permissions in these vhosts.
+    package init(_ user: UserInfo, vhosts: Set<ExactName>) {
+        self.user = user
+        tags = EndpointUser(name: user.name, tags: Set(user.tags.compactMap(EndpointUser.Tag.init)))
+        permitted = vhosts
+    }
+
+    /// Whether the user has a tag, or another tag that includes it.
+    package func has(_ tag: EndpointUser.Tag) -> Bool { tags.has(tag) }
+
+    /// Whether the user has this name, byte for byte.
+    package func isNamed(_ name: String?) -> Bool { name === user.name }
+
+    /// Whether the user sees that a vhost exists, and its limits.
+    package func sees(vhost: String) -> Bool { has(.monitoring) || permitted.contains(vhost.exact) }
+
+    /// Whether the user sees the queues, exchanges, bindings and policies of a vhost.
+    package func sees(contentsOf vhost: String) -> Bool { has(.administrator) || permitted.contains(vhost.exact) }
+
+    /// Whether the user sees the connections, channels and consumers of a user.
+    package func sees(clientsOf name: String?) -> Bool { has(.monitoring) || isNamed(name) }
+}

@@ -1,0 +1,90 @@
+/// What an endpoint is and what it can do. The console hides unsupported actions and says why.
+package struct EndpointCapabilities: Hashable, Sendable {
+    /// The broker behind the endpoint.
+    package enum Product: Hashable, Sendable {
+        /// RabbitMQ.
+        case rabbitMQ
+        /// LavinMQ.
+        case lavinMQ
+        /// Another Warren, or the one in this process.
+        case warren
+        /// Another product, by the name that it reports.
+        case other(String)
+
+        /// Its name for a person.
+        package var name: String {
+            switch self {
+            case .rabbitMQ: "RabbitMQ"
+            case .lavinMQ: "LavinMQ"
+            case .warren: "Warren"
+            case .other(let name): name
+            }
+        }
+    }
+
+    /// Which broker this is.
+    package var product: Product
+    /// The product's version, such as "3.10.8"; empty where it does not say.
+    package var version: String
+    /// True for the engine in this process: cheap to ask, so polled every second and without back-off to 5 s.
+    package var isEmbedded: Bool
+    /// How often the numbers behind the replies change; asking faster shows nothing new.
+    /// RabbitMQ collects every 5 s (`collect_statistics_interval`).
+    package var statisticsInterval: Duration
+    /// The largest page `queues` may ask for.
+    package var maximumPageSize: Int
+    /// Whether `queues` sorts and filters the whole list itself.
+    package var sortsAndFilters: Bool
+    /// Whether a queue list without statistics can be asked for
+    /// (`disable_stats` and `enable_queue_totals`, RabbitMQ 3.10 and later).
+    package var listsWithoutStatistics: Bool
+    /// How many queues it had when it was asked, if it can count them all at once (``QueueCounting``); else `nil`.
+    package var countableQueues: Int?
+    /// Whether it keeps samples of its figures (``HistoryKeeping``).
+    package var keepsHistory = false
+    /// Whether `nodes` lists the whole cluster; LavinMQ names the answering node only.
+    package var listsAllNodes: Bool
+    /// Whether a purge reports how many messages it removed.
+    package var purgeCounts: Bool
+    /// Whether it has policies (``Administering/setPolicy(_:)``).
+    package var hasPolicies: Bool
+    /// Whether faults can be injected into its nodes and links (``FaultInjecting``).
+    package var injectsFaults: Bool
+    /// Whether it records what happens to its cluster (``TimelineRecording``).
+    package var recordsTimeline: Bool
+    /// The user of the console; `nil` if the broker does not say, and in this process, where everything is allowed.
+    package var user: EndpointUser?
+
+    /// The most items RabbitMQ puts on a page (`pagination` in its HTTP API help).
+    package static let largestPage = 500
+
+    /// The capabilities of the engine in this process.
+    package static func embedded(version: String) -> EndpointCapabilities {
+        EndpointCapabilities(
+            product: .warren, version: version, isEmbedded: true, statisticsInterval: .zero,
+            sortsAndFilters: true, listsWithoutStatistics: true, listsAllNodes: true, purgeCounts: true,
+            hasPolicies: true)
+    }
+
+    /// Capabilities; by default only those that every endpoint has.
+    package init(
+        product: Product, version: String, isEmbedded: Bool = false,
+        statisticsInterval: Duration = .seconds(5), maximumPageSize: Int = EndpointCapabilities.largestPage,
+        sortsAndFilters: Bool = false, listsWithoutStatistics: Bool = false, listsAllNodes: Bool = false,
+        purgeCounts: Bool = false, hasPolicies: Bool = false, injectsFaults: Bool = false,
+        recordsTimeline: Bool = false
+    ) {
+        self.product = product
+        self.version = version
+        self.isEmbedded = isEmbedded
+        self.statisticsInterval = statisticsInterval
+        self.maximumPageSize = maximumPageSize
+        self.sortsAndFilters = sortsAndFilters
+        self.listsWithoutStatistics = listsWithoutStatistics
+        self.listsAllNodes = listsAllNodes
+        self.purgeCounts = purgeCounts
+        self.hasPolicies = hasPolicies
+        self.injectsFaults = injectsFaults
+        self.recordsTimeline = recordsTimeline
+    }
+}

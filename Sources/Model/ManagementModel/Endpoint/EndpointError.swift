@@ -1,0 +1,131 @@
+/// Why an endpoint did not do what it was asked: what happened, to what, and what to do.
+///
+/// No case ever carries credentials: addresses are given without userinfo, resources by kind and name.
+package indirect enum EndpointError: Error, Hashable, Sendable {
+    /// No connection: nothing listens, the name is unknown, or the connection broke. With `atProxy` the proxy has
+    /// failed, and the reason ends with its own advice.
+    case unreachable(_ address: String, reason: String, atProxy: Bool = false)
+    /// A server answers at the address, but it is no management API; the reason says what it answered.
+    case noManagement(_ address: String, reason: String)
+    /// No complete reply in time. Whether a change happened is not known.
+    case timedOut(_ address: String, after: Duration)
+    /// The user, password or token is not accepted (401).
+    case unauthorized(_ address: String)
+    /// The user may not do this (403); `tagNeeded` is the missing user tag, `nil` if a permission is missing.
+    case forbidden(_ resource: String, tagNeeded: String?)
+    /// The object does not exist, or RabbitMQ hides it from this user (404, since 4.3).
+    case notFound(_ resource: String)
+    /// The broker refuses: other settings exist already, the queue is not empty … (400, 405, 409, 412),
+    /// with the broker's own reason.
+    case refused(_ resource: String, reason: String)
+    /// The operation did not begin, and nothing was changed.
+    case notBegun(_ what: String, reason: String)
+    /// Too many requests (429); wait this long where the broker says so.
+    case throttled(retryAfter: Duration?)
+    /// The broker failed (5xx) or answered with an unexpected status.
+    case server(status: Int, reason: String)
+    /// The reply is not what the API describes, or too large.
+    case malformed(_ what: String)
+    /// The caller gave up waiting.
+    case cancelled
+    /// The console plays a recording, which lacks this.
+    case notRecorded
+}
+
+extension EndpointError {
+    /// Whether the broker itself has not answered: there was no connection, no reply in time, or a proxy answered in its
+    /// place (502 to 504, RFC 9110 §15.6), or the node of a Warren is paused (503). Another node may answer.
+    package var isUnanswered: Bool {
+        switch self {
+        case .unreachable, .timedOut, .server(502...504, _): true
+        default: false
+        }
+    }
+
+    /// The reason of ``unreachable(_:reason:atProxy:)`` for a connection that ended before the answer.
+    package static let connectionClosed = "the connection was closed"
+
+    /// The reason for a broker's certificate that has expired, or that no known authority has issued.
+    package static let untrusted = "its certificate is not trusted"
+
+    /// Whether a change that ends with this error may have been made, or may still be.
+    package var leavesResultUnknown: Bool {
+        switch self {
+        case .timedOut, .cancelled, .malformed, .server(500..., _), .unreachable(_, Self.connectionClosed, _): true
+        default: false
+        }
+    }
+
+    /// Whether the broker answered and refused the request.
+    package var isRefusal: Bool {
+        switch self {
+        case .forbidden, .notFound, .refused, .unauthorized: true
+        default: false
+        }
+    }
+}
+
+extension EndpointError: CustomStringConvertible {
+    /// One sentence for a person, free of control characters.
+    package var message: String {
+        let text =
+            switch self {
+            case .unreachable(let address, let reason, atProxy: true):
+                "\(address) cannot be reached: \(reason)"
+            case .unreachable(let address, Self.untrusted, _):
+                "\(address) cannot be reached (\(Self.untrusted)); if a private authority has issued it, use --cacertfile"
+            case .unreachable(let address, let reason, atProxy: false) where reason.contains("certificate"):
+                "\(address) cannot be reached (\(reason)); check the host name, cacertfile, certfile and keyfile"
+            case .unreachable(let address, let reason, atProxy: false):
+                "\(address) cannot be reached (\(reason)); check that the broker and its management API run there"
+            case .noManagement(let address, let reason):
+                "\(address) has no management API (\(reason)); give the URL of the management plugin, usually port 15672"
+            case .timedOut(let address, let limit):
+                "\(address) gave no complete answer within \(limit.secondsText) s; it may be overloaded"
+            case .unauthorized(let address):
+                "\(address) does not accept the login; check user and password, or the token"
+            case .forbidden(let resource, let tag?):
+                "this user may not use \(resource); it needs the tag '\(tag)'"
+            case .forbidden(let resource, nil):
+                "this user may not use \(resource); it needs a permission in that vhost"
+            case .notFound(let resource):
+                "\(resource) does not exist, or this user may not see it"
+            case .refused(let resource, let reason):
+                "the broker refused \(resource): \(reason)"
+            case .notBegun(let what, let reason):
+                "\(what) did not begin: \(reason)"
+            case .throttled(let wait?):
+                "the broker asks to wait \(wait.secondsText) s before the next request"
+            case .throttled(nil):
+                "the broker asks for fewer requests; raise the refresh interval"
+            // No broker sends these (RFC 9110 §15.6.3, §15.6.5).
+            case .server(let status, _) where status == 502 || status == 504:
+                "a proxy in front of the broker answered with status \(status); check that the proxy can reach the broker"
+            case .server(300..<400, let reason):
+                "the request was not answered here: \(reason)"
+            case .server(let status, let reason):
+                "the broker failed with status \(status): \(reason); see its log"
+            case .malformed(let what):
+                "the reply was not understood: \(what); check that this is a management API"
+            case .cancelled:
+                "the request was cancelled"
+            case .notRecorded:
+                "the recording does not have this"
+            }
+        return String(text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : Character($0) })
+    }
+
+    /// The sentence without "… did not begin", for a caller that names the operation itself.
+    package var reason: String { if case .notBegun(_, let reason) = self { reason } else { message } }
+
+    /// The same sentence as ``message``.
+    package var description: String { message }
+}
+
+extension Duration {
+    /// Seconds with at most one decimal, such as "5" or "0.5".
+    fileprivate var secondsText: String {
+        let tenths = components.attoseconds / 100_000_000_000_000_000
+        return tenths == 0 ? "\(components.seconds)" : "\(components.seconds).\(tenths)"
+    }
+}

@@ -1,0 +1,43 @@
+/// The user that the console is logged in as (`/api/whoami`).
+package struct EndpointUser: Hashable, Sendable {
+    /// What a user is allowed to do over the management API
+    /// (https://www.rabbitmq.com/docs/management#permissions).
+    package enum Tag: String, Hashable, Sendable, CaseIterable {
+        /// Sees and changes the virtual hosts it has permissions for, and its own connections.
+        case management
+        /// Sets policies as well.
+        case policymaker
+        /// Sees nodes and the connections of all users as well.
+        case monitoring
+        /// Does everything.
+        case administrator
+    }
+
+    package var name: String
+    /// Its tags, without those that Warren does not know.
+    package var tags: Set<Tag>
+
+    package init(name: String, tags: Set<Tag>) {
+        self.name = name
+        self.tags = tags
+    }
+
+    /// Whether the user has a tag, or another tag that includes it.
+    package func has(_ tag: Tag) -> Bool {
+        tags.contains(tag) || tags.contains(.administrator) || (tag == .management && !tags.isEmpty)
+    }
+}
+
+extension EndpointUser: Decodable {
+    private enum CodingKeys: String, CodingKey { case name, tags }
+
+    /// Reads the reply: the tags are a list, or one text with commas (RabbitMQ before 3.9, LavinMQ).
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        name = try container.decode(String.self, forKey: .name)
+        let list: [String]? = container.lenient(.tags)
+        let text: String? = container.lenient(.tags)
+        let words = list ?? text?.split(separator: ",").map { $0.filter { !$0.isWhitespace } } ?? []
+        tags = Set(words.compactMap(Tag.init))
+    }
+}

@@ -1,0 +1,172 @@
+/// An endpoint that can inject faults into its cluster: Warren's own, in this process or behind `--faults`.
+///
+/// Every call throws an ``EndpointError``: ``EndpointError/notFound(_:)`` if the cluster has no such node, and
+/// ``EndpointError/refused(_:reason:)`` if the node's state does not allow the fault.
+package protocol FaultInjecting: Sendable {
+    /// The faults that are active now.
+    func faults() async throws(EndpointError) -> FaultState
+
+    /// Injects a fault into a node or a link, or heals it; returns when that is done.
+    func inject(_ fault: Fault) async throws(EndpointError)
+}
+
+/// Starts or ends a fault of a node or of a link: the body of `POST /api/warren/faults`.
+public enum Fault: Hashable, Sendable {
+    /// A fault of one node, by its name.
+    case node(String, NodeFault)
+    /// A fault of the link between two nodes, by their names.
+    case link(String, String, LinkFault)
+
+    /// The fault as users see it, such as "crash warren1@localhost".
+    package var description: String {
+        switch self {
+        case .node(let name, let fault): "\(fault.rawValue) \(name)"
+        case .link(let one, let other, let fault): "\(fault.rawValue) the link \(one) – \(other)"
+        }
+    }
+}
+
+/// Starts or ends a fault of a node.
+public enum NodeFault: String, Hashable, Sendable, Codable, CaseIterable {
+    /// The node's process dies: data that it had not written to the operating system is lost.
+    case crash
+    /// The node's machine loses power: unsynced data is lost too, the last batch possibly only in part.
+    case powerLoss = "power-loss"
+    /// The node freezes, like a process after SIGSTOP.
+    case pause
+    /// The node continues after `pause`.
+    case resume
+    /// All its links are cut.
+    case isolate
+    /// All its links work again, at full speed.
+    case heal
+    /// The node starts again after `crash` or `powerLoss`; a running node is shut down first.
+    case restart
+}
+
+/// Starts or ends a fault of a link.
+public enum LinkFault: String, Hashable, Sendable, Codable, CaseIterable {
+    /// No data passes.
+    case cut
+    /// All data takes ``slowMilliseconds`` longer.
+    case slow
+    /// The link works again, at full speed.
+    case heal
+
+    /// Extra delay on a slow link, milliseconds: short enough that followers still answer the leader in time.
+    package static let slowMilliseconds = 50
+}
+
+/// The current faults of a cluster: the answer to `GET /api/warren/faults`.
+package struct FaultState: Hashable, Sendable, Codable {
+    /// A node and its state.
+    package struct Node: Hashable, Sendable, Codable {
+        package var name: String
+        package var state: State
+
+        package init(name: String, state: State) {
+            self.name = name
+            self.state = state
+        }
+    }
+
+    /// The state of a node.
+    package enum State: String, Hashable, Sendable, Codable {
+        /// It runs and serves.
+        case running
+        /// It runs but cannot reach a majority, so it serves no clients.
+        case minority
+        /// It starts, and has not caught up.
+        case starting
+        /// It is frozen until `resume`.
+        case paused
+        /// It is dead, and is known to have crashed.
+        case crashed
+        /// It does not run or cannot be reached; the cause is unknown.
+        case down
+        /// The node does not answer, but its connections are open: it is frozen, or its machine or network is gone.
+        case silent
+        /// It answers the console, but does not reach a majority of the nodes. Its clients stay connected and wait.
+        case cutOff = "cut off"
+        /// It runs in maintenance mode: it takes no clients, and its members of quorum queues are stopped.
+        case draining
+        /// It was stopped on purpose: in order, or in maintenance mode.
+        case stopped
+        /// It answers as a cluster of its own, as after a start with an empty data directory.
+        case stray
+        /// It is connected to the others, but its members of quorum queues do not run. It may be a stray one.
+        case degraded
+        /// No recent answer tells.
+        case unknown
+
+        /// Whether its queues without replicas are known to work.
+        package var isServing: Bool { self == .running || self == .draining }
+        /// Whether they are known not to. For some states neither is known.
+        package var isAway: Bool { !isServing && self != .degraded && self != .unknown }
+    }
+
+    /// A link between two nodes and its faults.
+    package struct Link: Hashable, Sendable, Codable {
+        /// The names at its ends, in the order of the nodes.
+        package var between: [String]
+        package var isCut: Bool
+        /// Extra delay on the link, milliseconds; 0 at full speed.
+        package var slowMilliseconds: Int
+
+        package init(between: [String], isCut: Bool = false, slowMilliseconds: Int = 0) {
+            self.between = between
+            self.isCut = isCut
+            self.slowMilliseconds = slowMilliseconds
+        }
+
+        enum CodingKeys: String, CodingKey {
+            case between = "link"
+            case isCut = "cut"
+            case slowMilliseconds = "slow_ms"
+        }
+    }
+
+    /// All nodes in their order.
+    package var nodes: [Node]
+    /// All links, in the order of the nodes at their ends.
+    package var links: [Link]
+
+    package init(nodes: [Node], links: [Link]) {
+        self.nodes = nodes
+        self.links = links
+    }
+}
+
+extension Fault: Codable {
+    enum CodingKeys: String, CodingKey {
+        case node, link, fault
+    }
+
+    /// Reads `{"node": NAME, "fault": …}` or `{"link": [NAME, NAME], "fault": …}`.
+    public init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        if let name = try container.decodeIfPresent(String.self, forKey: .node) {
+            self = .node(name, try container.decode(NodeFault.self, forKey: .fault))
+            return
+        }
+        let ends = try container.decode([String].self, forKey: .link)
+        guard ends.count == 2 else {
+            throw DecodingError.dataCorruptedError(
+                forKey: .link, in: container, debugDescription: "a link has two ends, not \(ends.count)")
+        }
+        self = .link(ends[0], ends[1], try container.decode(LinkFault.self, forKey: .fault))
+    }
+
+    /// Writes the form that `init(from:)` reads.
+    public func encode(to encoder: any Encoder) throws {
+        var container = encoder.container(keyedBy: CodingKeys.self)
+        switch self {
+        case .node(let name, let fault):
+            try container.encode(name, forKey: .node)
+            try container.encode(fault, forKey: .fault)
+        case .link(let one, let other, let fault):
+            try container.encode([one, other], forKey: .link)
+            try container.encode(fault, forKey: .fault)
+        }
+    }
+}

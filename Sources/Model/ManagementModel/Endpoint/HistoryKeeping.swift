@@ -1,0 +1,67 @@
+/// An endpoint whose broker keeps samples of its figures (``EndpointCapabilities/keepsHistory``).
+package protocol HistoryKeeping: Sendable {
+    /// The samples of about the last minute, oldest first; empty if the broker has none.
+    /// - Throws: ``EndpointError/notFound(_:)`` where there is no such object.
+    func keptSamples(of subject: ChartSubject) async throws(EndpointError) -> [KeptSample]
+}
+
+/// Something that has charts.
+package enum ChartSubject: Hashable, Sendable {
+    /// The whole broker.
+    case overview
+    /// A queue.
+    case queue(QueueID)
+    /// An exchange.
+    case exchange(ObjectID)
+    /// A client connection, by its name.
+    case connection(String)
+    /// A channel, by its name.
+    case channel(String)
+    /// A node, by its name.
+    case node(String)
+}
+
+/// The figures that a broker has kept of one earlier moment.
+package struct KeptSample: Hashable, Sendable {
+    /// A figure; the raw value is its name in RabbitMQ's HTTP API.
+    package enum Figure: String, Hashable, Sendable, CaseIterable {
+        /// Messages ready.
+        case ready = "messages_ready"
+        /// Messages unacknowledged.
+        case unacknowledged = "messages_unacknowledged"
+        /// A node's memory, octets.
+        case memory = "mem_used"
+        /// Publishes per second.
+        case publish
+        /// Confirms per second.
+        case confirm
+        /// Deliveries per second.
+        case deliver = "deliver_get"
+        /// Acknowledgements per second.
+        case ack
+        /// Redeliveries per second.
+        case redeliver
+        /// Unroutable messages returned per second.
+        case returned = "return_unroutable"
+        /// Unroutable messages dropped per second.
+        case dropped = "drop_unroutable"
+        /// Messages per second into an exchange.
+        case publishIn = "publish_in"
+        /// Messages per second out of an exchange.
+        case publishOut = "publish_out"
+        /// Octets per second that a connection received.
+        case received = "recv_oct"
+        /// Octets per second that a connection sent.
+        case sent = "send_oct"
+    }
+
+    /// How long before the answer the sample was taken.
+    package var age: Duration
+    /// The figures that the broker has of that moment.
+    package var figures: [Figure: Double]
+
+    package init(age: Duration, figures: [Figure: Double]) {
+        self.age = age
+        self.figures = figures
+    }
+}

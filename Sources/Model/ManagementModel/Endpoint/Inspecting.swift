@@ -1,0 +1,142 @@
+/// An endpoint that shows a broker's state: the embedded broker, a remote management API, or a scripted one in tests.
+///
+/// Every call may take as long as the endpoint's own time limits allow, and throws an ``EndpointError``.
+package protocol Inspecting: Sendable {
+    /// Where this is, for a person: without userinfo, such as `http://mq.example:15672` or `demo@local`.
+    var address: String { get }
+
+    /// What it is and what it can do. Asked once and remembered by the endpoint.
+    func capabilities() async throws(EndpointError) -> EndpointCapabilities
+
+    /// The broker at a glance.
+    func overview() async throws(EndpointError) -> Overview
+
+    /// The nodes it knows, down ones included, by name.
+    func nodes() async throws(EndpointError) -> [NodeInfo]
+
+    /// One page of the queues. A page past the end is an empty page, or ``EndpointError/refused(_:reason:)``
+    /// where the broker says so.
+    func queues(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo>
+
+    /// One queue with its consumers.
+    /// - Throws: ``EndpointError/notFound(_:)`` where there is none.
+    func queue(vhost: String, name: String) async throws(EndpointError) -> QueueInfo
+
+    /// One page of the exchanges.
+    func exchanges(_ request: ListRequest) async throws(EndpointError) -> Page<ExchangeInfo>
+
+    /// The bindings at one end, the default exchange's among them, in the broker's order.
+    /// - Throws: ``EndpointError/notFound(_:)`` where the queue or exchange does not exist.
+    func bindings(_ scope: BindingScope) async throws(EndpointError) -> [BindingInfo]
+
+    /// One page of the client connections.
+    func connections(_ request: ListRequest) async throws(EndpointError) -> Page<ConnectionInfo>
+
+    /// One page of the channels.
+    func channels(_ request: ListRequest) async throws(EndpointError) -> Page<ChannelInfo>
+
+    /// One channel with its consumers.
+    /// - Throws: ``EndpointError/notFound(_:)`` where there is none.
+    func channel(name: String) async throws(EndpointError) -> ChannelInfo
+
+    /// The consumers of a vhost, or of all that the user may see.
+    func consumers(vhost: String?) async throws(EndpointError) -> [ConsumerInfo]
+
+    /// The vhosts that the user may see, by name.
+    func vhosts() async throws(EndpointError) -> [VhostInfo]
+
+    /// The policies of a vhost, or of all that the user may see, by vhost and name.
+    /// - Throws: ``EndpointError/notFound(_:)`` where the vhost does not exist.
+    func policies(vhost: String?) async throws(EndpointError) -> [PolicyInfo]
+
+    /// The operator policies of a vhost, or of all that the user may see; empty if the endpoint has none.
+    func operatorPolicies(vhost: String?) async throws(EndpointError) -> [PolicyInfo]
+
+    /// Every queue of a vhost, or of all that the user may see, with its policy and without statistics.
+    func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo]
+
+    /// The queues that hold messages, each only with its name, its number of messages and their bytes. It complements
+    /// ``everyQueue(vhost:)`` in a tenth of the bytes of the whole statistics.
+    func queueContents(vhost: String?) async throws(EndpointError) -> [QueueInfo]
+}
+
+extension Inspecting {
+    /// Empty: for endpoints without operator policies.
+    package func operatorPolicies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] { [] }
+
+    /// Reads page by page: for endpoints without a cheaper way.
+    package func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
+        try await everyQueue(vhost: vhost, withStatistics: false)
+    }
+
+    /// Every queue, page by page. With statistics, 10,000 queues take RabbitMQ about 10 s.
+    package func everyQueue(vhost: String?, withStatistics: Bool) async throws(EndpointError) -> [QueueInfo] {
+        var queues: [QueueInfo] = []
+        var request = QueuePageRequest(
+            pageSize: EndpointCapabilities.largestPage, vhost: vhost, withStatistics: withStatistics)
+        while true {
+            let page = try await self.queues(request)
+            queues += page.items
+            if page.items.isEmpty || queues.count >= page.filteredCount { return queues }
+            request.page += 1
+        }
+    }
+
+    /// For endpoints whose list of every queue has the statistics.
+    package func queueContents(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
+        try await everyQueue(vhost: vhost).filter { $0.messages ?? 0 > 0 }
+    }
+
+    /// The policies of a vhost, or of all vhosts, followed by the operator policies.
+    package func allPolicies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] {
+        guard try await capabilities().hasPolicies else { return [] }
+        return try await policies(vhost: vhost) + operatorPolicies(vhost: vhost)
+    }
+
+    /// Every exchange of a vhost, or of all that the user may see.
+    package func everyExchange(vhost: String?) async throws(EndpointError) -> [ExchangeInfo] {
+        try await everyPage(in: vhost, exchanges)
+    }
+
+    /// One queue as the list has it. Unlike ``queue(vhost:name:)``, this finds a name that no URL can address, and
+    /// works without statistics, which are seconds late.
+    /// - Throws: ``EndpointError/notFound(_:)`` where there is none.
+    package func listedQueue(_ id: QueueID, withStatistics: Bool) async throws(EndpointError) -> QueueInfo {
+        var request = QueuePageRequest(
+            pageSize: EndpointCapabilities.largestPage, nameFilter: id.name, vhost: id.vhost,
+            withStatistics: withStatistics)
+        while true {
+            let page = try await queues(request)
+            let found = page.items.first { $0.id == id }
+            if let found { return found }
+            guard page.page == request.page, !page.items.isEmpty, request.page * request.pageSize < page.filteredCount
+            else { throw .notFound("queue '\(id.name)' in vhost '\(id.vhost)'") }
+            request.page += 1
+        }
+    }
+
+    /// Every connection to a vhost, or all that the user may see.
+    package func everyConnection(vhost: String?) async throws(EndpointError) -> [ConnectionInfo] {
+        try await everyPage(in: vhost, connections)
+    }
+
+    /// Every channel of a vhost, or of all that the user may see.
+    package func everyChannel(vhost: String?) async throws(EndpointError) -> [ChannelInfo] {
+        try await everyPage(in: vhost, channels)
+    }
+
+    private func everyPage<Item>(
+        in vhost: String?, _ list: (ListRequest) async throws(EndpointError) -> Page<Item>
+    ) async throws(EndpointError) -> [Item] {
+        var found: [Item] = []
+        var request = ListRequest(vhost: vhost)
+        while true {
+            let page = try await list(request)
+            // If the list has become shorter, the endpoint answers with another page.
+            guard page.page == request.page else { return found }
+            found += page.items
+            if page.items.isEmpty || found.count >= page.filteredCount { return found }
+            request.page += 1
+        }
+    }
+}

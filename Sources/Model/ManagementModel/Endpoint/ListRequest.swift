@@ -1,0 +1,33 @@
+/// Which exchanges, connections or channels to list, and which page of them. Queues have their own
+/// ``QueuePageRequest``: there can be so many that the broker must sort them.
+package struct ListRequest: Hashable, Sendable {
+    /// The page, from 1.
+    package var page: Int
+    /// Items on a page, 1 to ``EndpointCapabilities/largestPage``.
+    package var pageSize: Int
+    /// Only items whose name contains this, ignoring case; empty means all.
+    package var nameFilter: String
+    /// Only this vhost; `nil` means all that the user may see.
+    package var vhost: String?
+
+    /// A request, by default for the first 500. Page and size are brought into their ranges.
+    package init(
+        page: Int = 1, pageSize: Int = EndpointCapabilities.largestPage, nameFilter: String = "",
+        vhost: String? = nil
+    ) {
+        self.page = max(1, page)
+        self.pageSize = min(max(1, pageSize), EndpointCapabilities.largestPage)
+        self.nameFilter = nameFilter
+        self.vhost = vhost
+    }
+
+    /// Cuts this request's page out of a complete list. A page past the end is empty.
+    package func page<Item>(
+        of items: [Item], name: (Item) -> String, vhost vhostOf: (Item) -> String?
+    ) -> Page<Item> {
+        let inVhost = vhost.map { wanted in items.filter { vhostOf($0) === wanted } } ?? items
+        let wanted = nameFilter.lowercased()
+        let matching = wanted.isEmpty ? inVhost : inVhost.filter { name($0).lowercased().contains(wanted) }
+        return Page(slicing: matching, page: page, pageSize: pageSize, totalCount: inVhost.count)
+    }
+}

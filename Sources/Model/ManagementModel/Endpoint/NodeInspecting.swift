@@ -1,0 +1,88 @@
+/// An endpoint in the process of its node. Health checks and metrics are about this one node, not about its cluster.
+///
+/// Every call throws ``EndpointError/unreachable(_:reason:)`` if the node has stopped.
+package protocol NodeInspecting: Sendable {
+    /// Whether the node takes clients.
+    func condition() async throws(EndpointError) -> NodeCondition
+
+    /// The node's figures. Those of its queues and of its clients are read only if they are asked for.
+    func figures(ofQueues: Bool, ofClients: Bool) async throws(EndpointError) -> NodeFigures
+}
+
+/// Whether a node takes clients.
+package struct NodeCondition: Hashable, Sendable {
+    package var name: String
+    /// False while a member of a cluster has no majority or has not caught up, and after a failure of the disk.
+    package var isServing: Bool
+    /// Whether it has as many connections as it may have.
+    package var isAtConnectionLimit: Bool
+
+    package init(name: String, isServing: Bool, isAtConnectionLimit: Bool) {
+        self.name = name
+        self.isServing = isServing
+        self.isAtConnectionLimit = isAtConnectionLimit
+    }
+}
+
+/// The figures of one node. Each queue and each client counts on one node only, so the sum over all nodes is that of the
+/// cluster.
+package struct NodeFigures: Sendable {
+    /// The figures of a queue: a small part of its ``QueueInfo``, and much quicker to make.
+    package struct Queue: Sendable {
+        /// Its identity.
+        package var id: QueueID
+        /// Messages that wait for a consumer.
+        package var ready = 0
+        /// Messages delivered and not yet acknowledged.
+        package var unacked = 0
+        /// Dead letters that a quorum queue keeps until their target confirms them.
+        package var deadLetters = 0
+        /// Size of the bodies of the ready messages, bytes.
+        package var readyBytes = 0
+        /// Size of the bodies of the unacknowledged messages, bytes.
+        package var unackedBytes = 0
+        /// Consumers attached.
+        package var consumers = 0
+        /// Memory of the queue's entries, bytes.
+        package var memory = 0
+        /// Messages published into it.
+        package var published = 0
+
+        package init(_ id: QueueID) { self.id = id }
+    }
+
+    /// Names, versions, and the message counts and totals of the node's own clients. Without totals of queues.
+    package var overview: Overview
+    /// Memory, disk and alarms.
+    package var node: NodeInfo
+    /// Client connections accepted since the node started.
+    package var connectionsOpened = 0
+    /// Channels that clients have opened since the node started.
+    package var channelsOpened = 0
+    /// Declarations of queues that the node has received since it started, also of queues that exist.
+    package var queuesDeclared = 0
+    /// Queues that were created since the node started.
+    package var queuesCreated = 0
+    /// Queues that were deleted since the node started.
+    package var queuesDeleted = 0
+    /// Open channels that have published.
+    package var publishers = 0
+    /// Messages published in confirm mode since the node started.
+    package var publishedWithConfirm = 0
+    /// Copies of messages that the node has routed to queues since it started.
+    package var routed = 0
+    /// The queues that live on the node, or that it leads.
+    package var queues: [Queue] = []
+    /// Its members of quorum queues, followers too.
+    package var replicas: [(queue: QueueID, status: ReplicaStatus)] = []
+    /// Its client connections.
+    package var connections: [ConnectionInfo] = []
+    /// The channels of its clients.
+    package var channels: [ChannelInfo] = []
+
+    /// The figures of a node without queues and clients.
+    package init(overview: Overview, node: NodeInfo) {
+        self.overview = overview
+        self.node = node
+    }
+}

@@ -1,0 +1,89 @@
+/// An endpoint that gives the message counts of all queues at once, for less than a sorted page of them costs.
+package protocol QueueCounting: Sendable {
+    /// The counts of the queues of a vhost, or of all that the user may see. Nil if this broker has no cheaper way
+    /// than ``Inspecting/queues(_:)``. A node that does not answer is no error: see ``QueueCounts/missing``.
+    func census(vhost: String?) async throws(EndpointError) -> QueueCounts?
+}
+
+/// The message counts of all queues at one moment, in no order.
+package struct QueueCounts: Hashable, Sendable {
+    /// The counts of one queue. It takes a sixth of the memory of a ``QueueInfo``. `nil` means "not provided".
+    package struct Entry: Hashable, Sendable, Codable {
+        package var id: QueueID
+        /// "classic", "quorum", "stream" or a plugin's type.
+        package var type: String?
+        /// The node that stores or leads the queue.
+        package var node: String?
+        /// Messages waiting for a consumer, 0 to ``QueueCounts/maxCount``.
+        package var ready: Int?
+        /// Messages delivered and not yet acknowledged, in the same range.
+        package var unacknowledged: Int?
+        /// These and the messages that a quorum queue delays or keeps as dead letters, in the same range.
+        package var total: Int?
+        /// Consumers attached, in the same range.
+        package var consumers: Int?
+        /// The deliveries to AMQP 0-9-1 clients so far. Only Prometheus has them, from RabbitMQ 4.0 on, and only after
+        /// the first delivery.
+        package var delivered: Int?
+        /// Those of ``delivered`` that were acknowledged or needed no acknowledgement.
+        package var settled: Int?
+
+        /// A queue with the figures that are known.
+        package init(
+            _ id: QueueID, type: String? = nil, node: String? = nil, ready: Int? = nil, unacknowledged: Int? = nil,
+            consumers: Int? = nil
+        ) {
+            self.id = id
+            self.type = type
+            self.node = node
+            self.ready = ready
+            self.unacknowledged = unacknowledged
+            self.consumers = consumers
+        }
+    }
+
+    /// Where the counts come from.
+    package enum Source: Hashable, Sendable {
+        /// The Prometheus endpoints of these nodes. Their counts are newer than those of the management API.
+        case prometheus(nodes: [String])
+        /// The management API, with the reason why Prometheus is not used.
+        case management(reason: String)
+    }
+
+    /// A node that gives no metrics. Its queues have the counts of the management API.
+    package struct Missing: Hashable, Sendable {
+        /// The node's name; its address if the name is not known.
+        package var node: String
+        /// Why, for a person.
+        package var reason: String
+
+        package init(node: String, reason: String) {
+            self.node = node
+            self.reason = reason
+        }
+    }
+
+    /// The most queues in a census.
+    package static let maxSize = 1_000_000
+    /// A larger count is taken as not provided, so that the sum over all queues cannot overflow.
+    package static let maxCount = 1 << 40
+    /// How often the queues of missing nodes are listed by the management API: their counts may be that much older.
+    package static let missingNodesInterval: Duration = .seconds(30)
+
+    /// Each queue once.
+    package var entries: [Entry]
+    /// Where the counts come from.
+    package var source: Source
+    /// The nodes that were asked in vain, by name.
+    package var missing: [Missing]
+    /// The time that the slowest successful answer took: a measure of the cost for the broker.
+    package var replyTime: Duration
+
+    /// A census.
+    package init(entries: [Entry], source: Source, missing: [Missing] = [], replyTime: Duration = .zero) {
+        self.entries = entries
+        self.source = source
+        self.missing = missing
+        self.replyTime = replyTime
+    }
+}

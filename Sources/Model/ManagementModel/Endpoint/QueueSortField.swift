@@ -1,0 +1,66 @@
+/// What queues can be sorted by; the raw value is the `sort` parameter of RabbitMQ's HTTP API.
+package enum QueueSortField: String, Hashable, Sendable, CaseIterable {
+    /// By name.
+    case name
+    /// By vhost.
+    case vhost
+    /// By type.
+    case type
+    /// By state.
+    case state
+    /// By node.
+    case node
+    /// By all messages.
+    case messages
+    /// By messages waiting.
+    case messagesReady = "messages_ready"
+    /// By deliveries not yet acknowledged.
+    case messagesUnacknowledged = "messages_unacknowledged"
+    /// By consumers.
+    case consumers
+    /// By memory.
+    case memory
+    /// By messages published into it per second.
+    case publishRate = "message_stats.publish_details.rate"
+    /// By deliveries per second.
+    case deliverRate = "message_stats.deliver_get_details.rate"
+    /// By acknowledgements per second.
+    case ackRate = "message_stats.ack_details.rate"
+
+    /// The field's value for one queue: a number, or `nil` where it is a text or not provided.
+    package func number(of queue: QueueInfo) -> Double? {
+        switch self {
+        case .name, .vhost, .type, .state, .node: nil
+        case .messages: queue.messages.map(Double.init)
+        case .messagesReady: queue.messagesReady.map(Double.init)
+        case .messagesUnacknowledged: queue.messagesUnacknowledged.map(Double.init)
+        case .consumers: queue.consumers.map(Double.init)
+        case .memory: queue.memory.map(Double.init)
+        case .publishRate: queue.messageStats?.publish?.rate
+        case .deliverRate: queue.messageStats?.deliverGet?.rate
+        case .ackRate: queue.messageStats?.ack?.rate
+        }
+    }
+
+    /// The field's text for one queue, or `nil` where it is a number or not provided.
+    package func text(of queue: QueueInfo) -> String? {
+        switch self {
+        case .name: queue.name
+        case .vhost: queue.vhost
+        case .type: queue.type
+        case .state: queue.state
+        case .node: queue.node
+        case .messages, .messagesReady, .messagesUnacknowledged, .consumers, .memory, .publishRate, .deliverRate,
+            .ackRate:
+            nil
+        }
+    }
+}
+
+extension [QueueInfo] {
+    /// The queues sorted by a field, in the order of ``QueueSortKey/isBefore(_:descending:)``. O(n log n).
+    package func sorted(by field: QueueSortField, descending: Bool = false) -> [QueueInfo] {
+        let keys = map { QueueSortKey($0, by: field) }
+        return indices.sorted { keys[$0].isBefore(keys[$1], descending: descending) }.map { self[$0] }
+    }
+}

@@ -1,0 +1,38 @@
+/// All that filtering and sorting need of a queue. It is a tenth of a ``QueueInfo`` in size, so that an endpoint can
+/// choose a page among very many queues and describe only those on the page.
+package struct QueueSortKey: Hashable, Sendable {
+    package let id: QueueID
+    private let number: Double?
+    private let text: String?
+
+    /// The key of a queue in a list that is sorted by a field, or not sorted.
+    package init(_ queue: QueueInfo, by field: QueueSortField?) {
+        self.init(queue.id, number: field?.number(of: queue), text: field?.text(of: queue))
+    }
+
+    /// The key of a queue whose field is this number or this text; neither if the field is not provided.
+    package init(_ id: QueueID, number: Double? = nil, text: String? = nil) {
+        self.id = id
+        self.number = number
+        self.text = text
+    }
+
+    /// Whether this queue comes before another. Missing values come last in both directions. Equal values are sorted by
+    /// queue id, so that rows do not jump between two refreshes.
+    package func isBefore(_ other: QueueSortKey, descending: Bool) -> Bool {
+        Self.isBefore(number, other.number, descending) ?? Self.isBefore(text, other.text, descending)
+            ?? (id < other.id)
+    }
+
+    /// Whether one value comes before another; `nil` if they are equal.
+    @inlinable package static func isBefore<Value: Comparable>(_ left: Value?, _ right: Value?, _ descending: Bool)
+        -> Bool?
+    {
+        switch (left, right) {
+        case (nil, nil): nil
+        case (_?, nil): true
+        case (nil, _?): false
+        case (let left?, let right?): left == right ? nil : (left < right) != descending
+        }
+    }
+}

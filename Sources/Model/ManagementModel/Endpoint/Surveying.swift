@@ -1,0 +1,43 @@
+/// What RabbitMQ tells a diagnosis besides its lists.
+package protocol Surveying: Sendable {
+    /// One queue with its consumers, and the broker's samples of its last ten minutes.
+    /// - Throws: ``EndpointError/notFound(_:)`` if there is no such queue.
+    func queueWithPast(_ id: QueueID) async throws(EndpointError) -> (queue: QueueInfo, past: KeptCounters)
+
+    /// The samples of a channel's last ten minutes.
+    /// - Throws: ``EndpointError/notFound(_:)`` if it is closed.
+    func past(ofChannel name: String) async throws(EndpointError) -> KeptCounters
+
+    /// The samples of a virtual host's last ten minutes.
+    func past(ofVhost name: String) async throws(EndpointError) -> KeptCounters
+
+    /// The connections that a user has now, each with only its name, vhost, user and node. Unlike the list of connections,
+    /// this has those that were opened in the last seconds.
+    func connections(ofUser name: String) async throws(EndpointError) -> [ConnectionInfo]
+
+    /// The nodes that have an alarm, each with only that. The tag `management` is enough, which may not list the nodes.
+    func alarmedNodes() async throws(EndpointError) -> [NodeInfo]
+
+    /// The limits of all users.
+    func userLimits() async throws(EndpointError) -> [LimitInfo]
+
+    /// The readers that use the stream protocol; nil without the plugin `rabbitmq_stream_management`.
+    func streamReaders() async throws(EndpointError) -> [StreamReader]?
+
+    /// The publishers that use the stream protocol; nil without that plugin.
+    func streamPublishers() async throws(EndpointError) -> [StreamPublisher]?
+}
+
+/// The counters and message counts that a broker has kept of one object, at equal distances.
+package struct KeptCounters: Hashable, Sendable, Codable {
+    /// Seconds between two samples.
+    package static let step = 10
+    /// Seconds that are asked for. RabbitMQ keeps finer samples than a minute for this long.
+    package static let span = 600
+
+    /// The samples of each figure by its name in the HTTP API, the newest first. Those of one moment have the same index.
+    package var figures: [String: [Int]]
+
+    /// The lists may differ in length.
+    package init(figures: [String: [Int]]) { self.figures = figures }
+}

@@ -1,0 +1,211 @@
+/// An endpoint that records what happens to its cluster, and the confirms of watched queues, closely enough to see a
+/// failover: Warren's own cluster.
+package protocol TimelineRecording: Sendable {
+    /// Chooses the queues whose confirms are recorded, at most ``ClusterTimeline/watchedMax``. This replaces the
+    /// previous choice. Throws an ``EndpointError``.
+    func watch(_ queues: [QueueID]) async throws(EndpointError)
+
+    /// The events and confirms of the last `seconds`, at most ``ClusterTimeline/secondsMax``. Throws an
+    /// ``EndpointError``.
+    func timeline(seconds: Int) async throws(EndpointError) -> ClusterTimeline
+}
+
+/// The events of a cluster and the confirms of watched queues: the answer to `GET /api/warren/timeline`. Times are
+/// milliseconds on one clock of the cluster, which only goes forward.
+package struct ClusterTimeline: Hashable, Sendable, Codable {
+    /// Most queues that are watched.
+    package static let watchedMax = 10
+    /// How far back it goes, seconds.
+    package static let secondsMax = 30
+    /// Width of a bucket, milliseconds.
+    package static let bucketMilliseconds = 10
+
+    /// The time of the answer.
+    package var now: Double
+    /// The wall-clock time at `now`, seconds since 1970.
+    package var wallClock: Double
+    /// The nodes in their order.
+    package var nodes: [Node]
+    /// The watched queues, in the order they were named.
+    package var queues: [Queue]
+    /// The events, oldest first.
+    package var events: [Event]
+    /// Counts of Warren's own publishers and consumers; nil where none run.
+    package var clients: Clients?
+
+    /// A timeline of this moment.
+    package init(
+        now: Double, wallClock: Double, nodes: [Node] = [], queues: [Queue] = [], events: [Event] = [],
+        clients: Clients? = nil
+    ) {
+        self.now = now
+        self.wallClock = wallClock
+        self.nodes = nodes
+        self.queues = queues
+        self.events = events
+        self.clients = clients
+    }
+
+    /// A node and its current state.
+    package struct Node: Hashable, Sendable, Codable {
+        package var name: String
+        package var state: FaultState.State
+
+        package init(name: String, state: FaultState.State) {
+            self.name = name
+            self.state = state
+        }
+    }
+
+    /// A watched queue: its current leader, and its confirms in buckets.
+    package struct Queue: Hashable, Sendable, Codable {
+        /// The vhost it lives in.
+        package var vhost: String
+        package var name: String
+        /// "classic", "quorum", or "mirrored" for a classic queue with mirrors.
+        package var type: String
+        /// Its leader, or the home node of a classic queue; nil while there is none.
+        package var leader: String?
+        /// The nodes that hold its contents.
+        package var members: [String]
+        /// The members that are up.
+        package var online: [String]
+        /// Time of the beginning of the first bucket, milliseconds.
+        package var start: Double
+        /// Publishes confirmed to clients in each bucket of 10 ms, whichever node they publish through.
+        package var confirms: [Int]
+        /// For a polled queue without a leader, when it was last seen to have none: it may have one by now. Otherwise nil.
+        package var leaderlessAt: Double?
+
+        /// A queue with these confirms.
+        package init(
+            vhost: String, name: String, type: String, leader: String? = nil, members: [String] = [],
+            online: [String] = [], start: Double = 0, confirms: [Int] = []
+        ) {
+            self.vhost = vhost
+            self.name = name
+            self.type = type
+            self.leader = leader
+            self.members = members
+            self.online = online
+            self.start = start
+            self.confirms = confirms
+        }
+    }
+
+    /// An event in the cluster.
+    package struct Event: Hashable, Sendable, Codable {
+        /// The kind of event.
+        package enum Kind: String, Hashable, Sendable, Codable {
+            /// A node crashed or lost its power, was paused, or stopped.
+            case nodeDown = "node_down"
+            /// A node started, or was resumed after a pause.
+            case nodeUp = "node_up"
+            /// A node has caught up and accepts clients.
+            case nodeServing = "node_serving"
+            /// A node cannot reach a majority and closed its clients' connections.
+            case minority
+            /// A node went into maintenance mode.
+            case drained
+            /// A node was cut off from the others, or fault injection cut or slowed a link.
+            case cut
+            /// The node or link was healed.
+            case healed
+            /// The leader of a queue, or of the metadata, is gone.
+            case leaderLost = "leader_lost"
+            /// A new leader was elected.
+            case leaderElected = "leader_elected"
+            /// A mirror became the leader of a mirrored queue.
+            case promoted
+            /// A queue cannot be used, because its only node is down or in a minority.
+            case unavailable
+            /// The queue can be used again.
+            case available
+            /// A replica has caught up with the others.
+            case caughtUp = "caught_up"
+            /// A replica has lost its data; a new one takes its place.
+            case dataLost = "data_lost"
+            /// A mirrored queue continues without a synchronised mirror that is down. Its publishes had waited for that
+            /// mirror.
+            case mirrorLost = "mirror_lost"
+            /// A console has found something in a state, or has lost sight of it. Without `notBefore`, it is not known since
+            /// when it has been so. Without a node, the console has lost sight of the whole cluster.
+            case observed
+            /// A node has become a member of the cluster, or is no longer one.
+            case joined, removed
+            /// The uptime of a node shows a restart that the console has not seen.
+            case restarted
+            /// The sides of a partition have stayed apart after the network came back.
+            case split
+        }
+
+        /// When it happened, milliseconds; for an event found by polling, when it was seen.
+        package var at: Double
+        /// The earliest time at which it may have happened; nil if `at` is exact.
+        package var notBefore: Double?
+        package var kind: Kind
+        /// The node it happened to, or that saw it.
+        package var node: String
+        /// The queue's vhost, where it is about a queue.
+        package var vhost: String?
+        /// The queue's name.
+        package var queue: String?
+        /// The term, where it is about a leader.
+        package var term: Int?
+        /// The state of the node after it, as a console has judged it.
+        package var state: FaultState.State?
+        /// The fault that it is: one that was injected, or a link that a console has found cut or healed.
+        package var fault: Fault?
+        /// Whether a user caused it on purpose.
+        package var isInjected: Bool
+        /// The rest in words, such as "37 publishes wait"; may be empty.
+        package var text: String
+
+        /// An event at a time.
+        package init(
+            at: Double, notBefore: Double? = nil, kind: Kind, node: String, vhost: String? = nil, queue: String? = nil,
+            term: Int? = nil, state: FaultState.State? = nil, fault: Fault? = nil, isInjected: Bool = false,
+            text: String = ""
+        ) {
+            self.at = at
+            self.notBefore = notBefore
+            self.kind = kind
+            self.node = node
+            self.vhost = vhost
+            self.queue = queue
+            self.term = term
+            self.state = state
+            self.fault = fault
+            self.isInjected = isInjected
+            self.text = text
+        }
+
+        enum CodingKeys: String, CodingKey {
+            case at, kind, node, vhost, queue, term, state, fault, text
+            case isInjected = "injected"
+            case notBefore = "not_before"
+        }
+    }
+
+    /// Totals of Warren's own publishers and consumers since they began.
+    package struct Clients: Hashable, Sendable, Codable {
+        /// Publishes that were confirmed.
+        package var confirmed: Int
+        /// Confirmed messages that no consumer received, although they are due.
+        package var lost: Int
+        /// Messages received more than once without being marked as redelivered.
+        package var duplicated: Int
+
+        /// Totals of these counts.
+        package init(confirmed: Int, lost: Int, duplicated: Int) {
+            self.confirmed = confirmed
+            self.lost = lost
+            self.duplicated = duplicated
+        }
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case now, nodes, queues, events, clients
+        case wallClock = "wall_clock"
+    }
+}

@@ -1,0 +1,22 @@
+extension JSONValue {
+    /// The value as Erlang prints it, because RabbitMQ's error texts contain such terms: `<<"text">>`, `[1,2]`.
+    package var erlangTerm: String {
+        switch self {
+        case .null: return "null"
+        case .bool(let value): return String(value)
+        case .integer(let value): return String(value)
+        case .number(let value): return String(value)
+        case .string(let text):
+            let isPrintable = text.unicodeScalars.allSatisfy { $0.value >= 0x20 && $0.value != 0x7F }
+            guard isPrintable else { return "<<" + text.utf8.map { "\($0)" }.joined(separator: ",") + ">>" }
+            let escaped = text.reduce(into: "") { $0 += $1 == "\"" || $1 == "\\" ? "\\\($1)" : "\($1)" }
+            return text.isEmpty ? "<<>>" : "<<\"\(escaped)\">>"
+        case .array(let values): return "[" + values.map(\.erlangTerm).joined(separator: ",") + "]"
+        case .object(let fields):
+            let pairs = fields.sorted { $0.key < $1.key }.map {
+                "\(JSONValue.string($0.key).erlangTerm) => \($0.value.erlangTerm)"
+            }
+            return "#{" + pairs.joined(separator: ",") + "}"
+        }
+    }
+}

@@ -1,0 +1,56 @@
+/// A counter or gauge of the broker, with its change per second: `publish` and `publish_details.rate` in the HTTP API.
+///
+/// `nil` anywhere means "not provided" and is shown as "–"; 0 is a measurement.
+package struct Measured: Hashable, Sendable {
+    /// The count, or the gauge's present reading.
+    package var value: Int
+    /// Change per second as the broker reports it; `nil` where it reports none (RabbitMQ with `rates_mode = none`).
+    package var rate: Double?
+
+    /// A measurement.
+    package init(_ value: Int, rate: Double? = nil) {
+        self.value = value
+        self.rate = rate
+    }
+
+    /// Adds two measurements; a missing one adds nothing. The sum has a rate only if both have one: the rate of one
+    /// part would be taken for the whole. A count of 0 needs no rate.
+    package static func sum(_ one: Measured?, _ other: Measured?) -> Measured? {
+        guard let one, let other else { return one ?? other }
+        let parts = [one, other].filter { $0.rate != nil || $0.value != 0 }
+        let rates = parts.compactMap(\.rate)
+        let isWhole = !rates.isEmpty && rates.count == parts.count
+        // Another broker may report any number.
+        let (value, isTooLarge) = one.value.addingReportingOverflow(other.value)
+        return Measured(isTooLarge ? .max : value, rate: isWhole ? rates.reduce(0, +) : nil)
+    }
+}
+
+/// `{"rate": 0.2}`, the part of a `…_details` object that matters here.
+package struct RateDetails: Hashable, Sendable, Codable {
+    /// Change per second.
+    package var rate: Double?
+
+    /// A change per second.
+    package init(rate: Double?) { self.rate = rate }
+}
+
+extension KeyedDecodingContainer where Key == FieldName {
+    /// The pair `name` and `name_details`.
+    func measured(_ name: String) -> Measured? {
+        guard let value = count(FieldName(name)) else { return nil }
+        let details: RateDetails? = lenient(FieldName(name + "_details"))
+        return Measured(value, rate: details?.rate)
+    }
+}
+
+extension KeyedEncodingContainer where Key == FieldName {
+    /// Writes the pair `name` and `name_details`, or nothing for `nil`.
+    mutating func encode(_ measured: Measured?, _ name: String) throws {
+        guard let measured else { return }
+        try encode(measured.value, forKey: FieldName(name))
+        if let rate = measured.rate {
+            try encode(RateDetails(rate: rate), forKey: FieldName(name + "_details"))
+        }
+    }
+}

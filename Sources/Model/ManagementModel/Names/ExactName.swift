@@ -1,0 +1,56 @@
+/// The name of a vhost, a user, a queue, an exchange or a policy, compared by its bytes.
+///
+/// Swift calls two strings equal if they look alike: "é" as one character, and as "e" with an accent. For a broker these
+/// are two names. So compare names with `===`, make this type the key of a dictionary or a set, and wrap the names in a
+/// `Hashable` type with `@ExactName`.
+@propertyWrapper
+package struct ExactName: Hashable, Comparable, Sendable, ExpressibleByStringLiteral {
+    /// The name as text.
+    package var wrappedValue: String
+
+    /// Wraps a property.
+    package init(wrappedValue: String) { self.wrappedValue = wrappedValue }
+
+    /// A name that stands in the code.
+    package init(stringLiteral text: String) { wrappedValue = text }
+
+    /// Whether the bytes are the same.
+    package static func == (left: ExactName, right: ExactName) -> Bool {
+        var (left, right) = (left.wrappedValue, right.wrappedValue)
+        // Routing compares names for each message, and a string's own view of its bytes is slower.
+        return left.withUTF8 { left in right.withUTF8 { left.count == $0.count && left.elementsEqual($0) } }
+    }
+
+    /// In the order of strings. The bytes decide between two names that look alike.
+    package static func < (left: ExactName, right: ExactName) -> Bool {
+        let (left, right) = (left.wrappedValue, right.wrappedValue)
+        return left < right || left == right && left.utf8.lexicographicallyPrecedes(right.utf8)
+    }
+
+    /// Hashes the bytes.
+    package func hash(into hasher: inout Hasher) {
+        var text = wrappedValue
+        text.withUTF8 { hasher.combine(bytes: UnsafeRawBufferPointer($0)) }
+        // Ends the name, so that "a" and "bc" differ from "ab" and "c". UTF-8 has no such byte.
+        hasher.combine(UInt8.max)
+    }
+}
+
+extension String {
+    /// This name, to be compared by its bytes.
+    package var exact: ExactName { ExactName(wrappedValue: self) }
+}
+
+/// Whether two names have the same bytes, or both are missing; see ``ExactName``.
+package func === (left: String?, right: String?) -> Bool { left?.exact == right?.exact }
+
+/// Whether two names differ in their bytes; see ``ExactName``.
+package func !== (left: String?, right: String?) -> Bool { left?.exact != right?.exact }
+
+extension Sequence<String> {
+    /// Whether one of the names has the same bytes.
+    package func contains(name: String) -> Bool { contains { $0 === name } }
+
+    /// The names in order, each once.
+    package var distinctNames: [String] { Set(map(\.exact)).sorted().map(\.wrappedValue) }
+}

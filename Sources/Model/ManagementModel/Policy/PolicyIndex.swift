@@ -1,0 +1,86 @@
+import WarrenPattern
+
+/// The policies that a broker lists: which of them apply to an object, and the settings that result.
+///
+/// Read the queues without statistics. With statistics, RabbitMQ reports a queue's former policy for seconds
+/// (findings/queue-reports-its-old-policy.sh).
+package final class PolicyIndex {
+    private struct Group: Hashable {
+        @ExactName var vhost: String
+        let isOperator: Bool
+    }
+
+    /// By vhost, without operator policies.
+    package let ordinary: [ExactName: [PolicyInfo]]
+    /// The highest priority in each vhost, without operator policies.
+    package let topPriority: [ExactName: Int]
+    /// The policies whose patterns are invalid here, or have reached the limit of matching so far. The index leaves them
+    /// out of its answers, so read this list last.
+    package private(set) var leftOut: [(policy: PolicyInfo, cause: String)] = []
+    private let byName: [ObjectID: PolicyInfo]
+    private var rankings: [Group: PolicyRanking<PolicyInfo>] = [:]
+    private var budget = Pattern.Budget()
+
+    /// Takes policies and operator policies.
+    package init(_ policies: [PolicyInfo], on broker: EndpointCapabilities) {
+        ordinary = Dictionary(grouping: policies.filter { !$0.isOperator }, by: \.vhost.exact)
+        byName = Dictionary(policies.filter { !$0.isOperator }.map { ($0.id, $0) }) { $1 }
+        topPriority = ordinary.mapValues { $0.map(\.priority).max() ?? 0 }
+        let empty = PolicyRanking<PolicyInfo>(PolicyTable(broker), skipsByPrefix: true)
+        // In this order each policy goes to the end of its ranking.
+        for policy in policies.sorted(by: { ($1.priority, $0.name) < ($0.priority, $1.name) }) {
+            let group = Group(vhost: policy.vhost, isOperator: policy.isOperator)
+            guard let error = rankings[group, default: empty].insert(policy, as: policy) else { continue }
+            leaveOut(policy, "the pattern '\(policy.pattern)' cannot be read: \(error)")
+        }
+    }
+
+    private func leaveOut(_ policy: PolicyInfo, _ cause: String) {
+        leftOut.append((policy, cause))
+        rankings[Group(vhost: policy.vhost, isOperator: policy.isOperator)]?.remove(policy.name)
+    }
+
+    /// The policy that the broker would choose for an object; nil without a subject.
+    package func matching(_ id: ObjectID, _ subject: PolicySubject?, isOperator: Bool = false) -> PolicyInfo? {
+        guard let subject, let ranking = rankings[Group(vhost: id.vhost, isOperator: isOperator)] else { return nil }
+        let (winner, undecided) = ranking.choose(for: id.name, subject, budget: &budget)
+        for (policy, cause) in undecided { leaveOut(policy, "\(cause)") }
+        return winner
+    }
+
+    /// The settings of the policy that the broker names for an object.
+    package func definition(_ policy: String?, in vhost: String) -> [String: JSONValue] {
+        policy.flatMap { byName[ObjectID(vhost: vhost, name: $0)] }?.definition ?? [:]
+    }
+
+    /// The settings of a queue's policy and operator policy together. Without statistics, RabbitMQ 3.10 reports neither
+    /// these settings nor the operator policy.
+    package func definition(of queue: QueueInfo) -> [String: JSONValue] {
+        queue.effectivePolicyDefinition ?? definition(of: queue, whosePolicyIs: queue.policy)
+    }
+
+    /// The same, as if each operator policy that was left out applied to the queue too.
+    package func strictestDefinition(of queue: QueueInfo) -> [String: JSONValue] {
+        let known = definition(of: queue)
+        guard queue.effectivePolicyDefinition == nil else { return known }
+        return leftOut.map(\.policy)
+            .filter { $0.isOperator && $0.vhost === queue.vhost && $0.targets(queue.type ?? "classic") }
+            .reduce(known) { OperatorPolicy.merge($1.definition, into: $0) }
+    }
+
+    /// The policy that a broker with these policies would choose for a queue, and the settings that would then apply.
+    package func choice(for queue: QueueInfo) -> (policy: String?, definition: [String: JSONValue]) {
+        let policy = matching(queue.id, PolicySubject(queueType: queue.type))?.name
+        return (policy, definition(of: queue, whosePolicyIs: policy))
+    }
+
+    /// The alternate exchange: that of the argument, or else that of the policy.
+    package func alternate(of exchange: ExchangeInfo) -> String? {
+        exchange.alternateExchange ?? definition(exchange.policy, in: exchange.vhost)["alternate-exchange"]?.stringValue
+    }
+
+    private func definition(of queue: QueueInfo, whosePolicyIs policy: String?) -> [String: JSONValue] {
+        let limiting = matching(queue.id, PolicySubject(queueType: queue.type), isOperator: true)
+        return OperatorPolicy.merge(limiting?.definition ?? [:], into: definition(policy, in: queue.vhost))
+    }
+}

@@ -1,0 +1,89 @@
+package import WarrenPattern
+
+/// The place of a policy among others: the highest priority comes first. RabbitMQ does not define which of two equal
+/// priorities wins; here the first name does.
+package struct PolicyRank: Comparable, Sendable {
+    let name: String
+    let priority: Int
+
+    /// Names are compared by their bytes.
+    package init(name: String, priority: Int) { (self.name, self.priority) = (name, priority) }
+
+    /// Whether the left policy wins.
+    package static func < (left: PolicyRank, right: PolicyRank) -> Bool {
+        if left.priority != right.priority { return left.priority > right.priority }
+        return left.name.utf8.lexicographicallyPrecedes(right.name.utf8)
+    }
+}
+
+/// Policies that compete for the objects of one vhost. Operator policies have a ranking of their own.
+///
+/// `Value` is the caller's form of a policy.
+package struct PolicyRanking<Value> {
+    private struct Entry {
+        let value: Value
+        let rank: PolicyRank
+        /// A broker may hold a pattern that only another release of PCRE2 can read.
+        let pattern: Result<Pattern, Pattern.Invalid>
+        let prefix: [UInt8]
+        let subjects: [PolicySubject]
+    }
+
+    private let table: PolicyTable
+    private let skipsByPrefix: Bool
+    /// The winner first.
+    private var entries: [Entry] = []
+
+    /// With `skipsByPrefix`, a name that lacks the letters behind a pattern's `^` is not matched and costs no steps.
+    package init(_ table: PolicyTable, skipsByPrefix: Bool = false) {
+        (self.table, self.skipsByPrefix) = (table, skipsByPrefix)
+    }
+
+    /// The number of policies.
+    package var count: Int { entries.count }
+
+    /// The policy with exactly this name.
+    package subscript(name: String) -> Value? { entries.first { $0.rank.name === name }?.value }
+
+    /// Adds a policy with a new name. Returns why its pattern cannot be read, or nil.
+    @discardableResult
+    package mutating func insert(_ value: Value, as policy: PolicyInfo) -> Pattern.Invalid? {
+        let entry = Entry(
+            value: value, rank: PolicyRank(name: policy.name, priority: policy.priority),
+            pattern: Result { () throws(Pattern.Invalid) in try Pattern(policy.pattern) },
+            prefix: skipsByPrefix ? Self.prefix(of: policy.pattern) : [],
+            subjects: PolicySubject.allCases.filter {
+                policy.targets($0.queueType)
+                    && $0.queueType.map { policy.settings(lackedBy: $0, in: table).isEmpty } != false
+            })
+        entries.insert(entry, at: entries.lastIndex { $0.rank <= entry.rank }.map { $0 + 1 } ?? 0)
+        guard case .failure(let error) = entry.pattern else { return nil }
+        return error
+    }
+
+    /// Does nothing if no policy has this name.
+    package mutating func remove(_ name: String) { entries.removeAll { $0.rank.name === name } }
+
+    /// The policy for an object, and the policies above it whose patterns gave no answer. RabbitMQ passes those over too.
+    package func choose(
+        for name: String, _ subject: PolicySubject, budget: inout Pattern.Budget
+    ) -> (winner: Value?, undecided: [(policy: Value, cause: any Error)]) {
+        var undecided: [(policy: Value, cause: any Error)] = []
+        for entry in entries where name.utf8.starts(with: entry.prefix) && entry.subjects.contains(subject) {
+            do {
+                if try entry.pattern.get().matches(name, budget: &budget) { return (entry.value, undecided) }
+            } catch {
+                undecided.append((entry.value, error))
+            }
+        }
+        return (nil, undecided)
+    }
+
+    /// The letters and digits behind `^`, without the last one, which a repetition may follow.
+    private static func prefix(of pattern: String) -> [UInt8] {
+        guard pattern.hasPrefix("^"), !pattern.contains("|") else { return [] }
+        return Array(
+            pattern.dropFirst().prefix { $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }.utf8
+                .dropLast())
+    }
+}

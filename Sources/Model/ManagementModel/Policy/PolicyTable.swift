@@ -1,0 +1,65 @@
+/// The settings that each type of queue has, in one release of RabbitMQ.
+///
+/// A policy with a setting that a type lacks does not apply to that type at all, not even with its other settings
+/// (RabbitMQ, `rabbit_queue_type:is_policy_applicable`).
+package enum PolicyTable: Sendable {
+    /// As observed on RabbitMQ 3.10. Warren's engine follows this table.
+    case rabbitMQ3
+    /// As observed on RabbitMQ 4.0 and 4.3.
+    case rabbitMQ4
+
+    /// The table that a broker follows.
+    package init(_ broker: EndpointCapabilities) { self = broker.isRabbitMQ4 ? .rabbitMQ4 : .rabbitMQ3 }
+
+    /// Whether queues of a type lack a setting.
+    package func type(_ type: String, lacks setting: String) -> Bool { types(with: setting)?.contains(type) == false }
+
+    /// Nil if every type has the setting.
+    private func types(with setting: String) -> [String]? {
+        switch setting {
+        case "ha-mode", "ha-params", "ha-sync-mode", "ha-promote-on-failure", "ha-promote-on-shutdown", "queue-mode",
+            "max-priority", "queue-master-locator":
+            ["classic"]
+        case "delivery-limit", "dead-letter-strategy", "target-group-size": ["quorum"]
+        case "max-age", "stream-max-segment-size-bytes", "initial-cluster-size": ["stream"]
+        case "expires", "message-ttl", "dead-letter-exchange", "dead-letter-routing-key", "max-length", "overflow":
+            ["classic", "quorum"]
+        case "max-in-memory-length", "max-in-memory-bytes": self == .rabbitMQ3 ? ["classic", "quorum"] : ["quorum"]
+        case "queue-leader-locator": self == .rabbitMQ3 ? ["quorum", "stream"] : nil
+        default: nil
+        }
+    }
+}
+
+/// The kinds of objects that policies apply to.
+package enum PolicySubject: CaseIterable, Sendable {
+    case exchange, classicQueue, quorumQueue, stream
+
+    /// Nil for a plugin's type. A queue without a type is classic.
+    package init?(queueType: String?) {
+        guard let subject = Self.allCases.first(where: { $0.queueType == queueType ?? "classic" }) else { return nil }
+        self = subject
+    }
+
+    var queueType: String? {
+        switch self {
+        case .exchange: nil
+        case .classicQueue: "classic"
+        case .quorumQueue: "quorum"
+        case .stream: "stream"
+        }
+    }
+}
+
+extension PolicyInfo {
+    /// Whether `apply-to` names queues of a type, or with nil exchanges.
+    package func targets(_ queueType: String?) -> Bool {
+        guard let queueType else { return ["all", "exchanges"].contains(appliesTo) }
+        return ["all", "queues", "\(queueType)_queues", "\(queueType)s"].contains(appliesTo)
+    }
+
+    /// The settings that keep this policy from queues of a type, by name.
+    package func settings(lackedBy queueType: String, in table: PolicyTable) -> [String] {
+        definition.keys.filter { table.type(queueType, lacks: $0) }.sorted()
+    }
+}

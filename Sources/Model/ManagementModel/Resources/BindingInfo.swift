@@ -1,0 +1,88 @@
+/// One binding: an item of `/api/bindings`.
+package struct BindingInfo: Hashable, Sendable, Codable {
+    /// What a binding can lead to.
+    package enum Destination: String, Hashable, Sendable, Codable, CaseIterable {
+        /// A queue.
+        case queue
+        /// Another exchange.
+        case exchange
+    }
+
+    /// The vhost of both ends.
+    package var vhost: String
+    /// The exchange messages come from; empty for the default exchange, whose bindings cannot be changed.
+    package var source: String
+    /// The queue or exchange they go to.
+    package var destination: String
+    /// What the destination is.
+    package var destinationType: Destination
+    /// The routing key or topic pattern; empty where the exchange's type does not use it.
+    package var routingKey: String
+    /// The binding's arguments, `x-match` of a headers exchange among them.
+    package var arguments: [String: JSONValue]
+    /// The broker's own name for this binding among those of the same two ends; needed to remove it remotely.
+    package var propertiesKey: String?
+
+    package init(
+        vhost: String, source: String, destination: String, destinationType: Destination = .queue,
+        routingKey: String = "", arguments: [String: JSONValue] = [:], propertiesKey: String? = nil
+    ) {
+        self.vhost = vhost
+        self.source = source
+        self.destination = destination
+        self.destinationType = destinationType
+        self.routingKey = routingKey
+        self.arguments = arguments
+        self.propertiesKey = propertiesKey
+    }
+
+    package var sourceID: ObjectID { ObjectID(vhost: vhost, name: source) }
+    package var destinationID: ObjectID { ObjectID(vhost: vhost, name: destination) }
+
+    /// All bindings that lead where this one leads.
+    package var destinationScope: BindingScope {
+        destinationType == .queue ? .toQueue(destinationID) : .toExchange(destinationID)
+    }
+
+    /// Whether all names have the same bytes; see ``ExactName``.
+    package static func == (left: BindingInfo, right: BindingInfo) -> Bool {
+        left.names == right.names && left.destinationType == right.destinationType && left.arguments == right.arguments
+            && left.propertiesKey == right.propertiesKey
+    }
+
+    /// Hashes the bytes of the names.
+    package func hash(into hasher: inout Hasher) { hasher.combine(names) }
+
+    private var names: [ExactName] { [vhost.exact, source.exact, destination.exact, routingKey.exact] }
+
+    enum CodingKeys: String, CodingKey {
+        case vhost, source, destination, arguments
+        case destinationType = "destination_type"
+        case routingKey = "routing_key"
+        case propertiesKey = "properties_key"
+    }
+
+    /// - Throws: Unless the JSON is an object with both ends.
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        vhost = try container.decode(String.self, forKey: .vhost)
+        source = try container.decode(String.self, forKey: .source)
+        destination = try container.decode(String.self, forKey: .destination)
+        destinationType = try container.decode(Destination.self, forKey: .destinationType)
+        routingKey = container.lenient(.routingKey) ?? ""
+        arguments = container.table(.arguments)
+        propertiesKey = container.text(.propertiesKey)
+    }
+}
+
+/// Which bindings to list.
+package enum BindingScope: Hashable, Sendable {
+    /// Bindings that lead to a queue.
+    case toQueue(ObjectID)
+    /// Bindings that lead from an exchange.
+    case fromExchange(ObjectID)
+    /// Bindings that lead to an exchange.
+    case toExchange(ObjectID)
+    /// All bindings of a vhost, or of every vhost that the user may see.
+    case all(vhost: String?)
+}

@@ -1,0 +1,84 @@
+/// One channel: an item of `/api/channels`, or `/api/channels/NAME` with its consumers.
+package struct ChannelInfo: Hashable, Sendable, Codable {
+    /// Its name, "HOST:PORT -> HOST:PORT (NUMBER)".
+    package var name: String
+    /// Its number on its connection.
+    package var number: Int?
+    /// The vhost of its connection.
+    package var vhost: String?
+    /// The user of its connection.
+    package var user: String?
+    /// The node it is connected to.
+    package var node: String?
+    /// "running", "idle", "flow", "closing" …
+    package var state: String?
+    /// Whether publishes are confirmed.
+    package var confirm: Bool?
+    /// Whether it is in transaction mode.
+    package var transactional: Bool?
+    /// Consumers on it.
+    package var consumerCount: Int?
+    /// The prefetch of consumers that start from now on; 0 means without limit.
+    package var prefetchCount: Int?
+    /// The prefetch of all its consumers together; 0 means without limit.
+    package var globalPrefetchCount: Int?
+    /// Deliveries not yet acknowledged.
+    package var messagesUnacknowledged: Int?
+    /// Publishes not yet confirmed.
+    package var messagesUnconfirmed: Int?
+    /// Publishes of the open transaction.
+    package var messagesUncommitted: Int?
+    /// Acknowledgements of the open transaction.
+    package var acksUncommitted: Int?
+    /// Since when it has been idle, as the broker writes it.
+    package var idleSince: String?
+    /// Its counters and rates.
+    package var messageStats: MessageStats?
+    /// The connection it is on.
+    package var connectionDetails: ChannelDetails?
+    /// Its consumers, given with the single channel only.
+    package var consumerDetails: [ConsumerInfo]?
+
+    /// A channel of which only the name is known.
+    package init(name: String) { self.name = name }
+
+    enum CodingKeys: String, CodingKey {
+        case name, number, vhost, user, node, state, confirm, transactional
+        case consumerCount = "consumer_count"
+        case prefetchCount = "prefetch_count"
+        case globalPrefetchCount = "global_prefetch_count"
+        case messagesUnacknowledged = "messages_unacknowledged"
+        case messagesUnconfirmed = "messages_unconfirmed"
+        case messagesUncommitted = "messages_uncommitted"
+        case acksUncommitted = "acks_uncommitted"
+        case idleSince = "idle_since"
+        case messageStats = "message_stats"
+        case connectionDetails = "connection_details"
+        case consumerDetails = "consumer_details"
+    }
+
+    /// - Throws: Unless the JSON is an object with the name.
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        name = try container.decode(String.self, forKey: .name)
+        number = container.count(.number)
+        vhost = container.text(.vhost)
+        node = container.text(.node)
+        state = container.text(.state)
+        confirm = container.lenient(.confirm)
+        transactional = container.lenient(.transactional)
+        consumerCount = container.count(.consumerCount)
+        prefetchCount = container.count(.prefetchCount)
+        globalPrefetchCount = container.count(.globalPrefetchCount)
+        messagesUnacknowledged = container.count(.messagesUnacknowledged)
+        messagesUnconfirmed = container.count(.messagesUnconfirmed)
+        messagesUncommitted = container.count(.messagesUncommitted)
+        acksUncommitted = container.count(.acksUncommitted)
+        idleSince = container.text(.idleSince)
+        messageStats = container.lenient(.messageStats)
+        connectionDetails = container.lenient(.connectionDetails)
+        // A shovel or a federation link inside the broker has no address, and the user "none".
+        user = connectionDetails?.peerHost == nil ? container.word(.user) : container.text(.user)
+        consumerDetails = container.lenient(.consumerDetails)
+    }
+}

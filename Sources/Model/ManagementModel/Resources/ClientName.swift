@@ -1,0 +1,47 @@
+/// What a client says of itself when it connects.
+package struct ClientName: Hashable, Sendable {
+    /// The name that the application gave to its connection.
+    package var given: String?
+    /// The library that it uses, such as "Bunny".
+    package var product: String?
+
+    /// Creates a name. An empty text counts as missing, and so does "undefined", which RabbitMQ reports for a client
+    /// whose `connection_name` has no value.
+    package init(given: String? = nil, product: String? = nil) {
+        self.given = given == "" || given == "undefined" ? nil : given
+        self.product = product?.isEmpty == false ? product : nil
+    }
+
+    /// Reads the properties of a connection. An MQTT client has a `client_id` instead of a `connection_name`.
+    package init(properties: [String: JSONValue]) {
+        self.init(
+            given: (properties["connection_name"] ?? properties["client_id"])?.stringValue,
+            product: properties["product"]?.stringValue)
+    }
+}
+
+extension ConnectionInfo {
+    /// What the client says of itself.
+    package var client: ClientName { ClientName(properties: clientProperties) }
+
+    /// The client's address and port.
+    package var address: String? { authority(peerHost, peerPort) }
+}
+
+extension ChannelDetails {
+    /// The client's address and port.
+    package var address: String? { authority(peerHost, peerPort) }
+}
+
+private func authority(_ host: String?, _ port: Int?) -> String? {
+    guard let host, let port else { return nil }
+    return "\(host):\(port)".bracketingHost
+}
+
+extension ChannelInfo {
+    package var connectionName: String? {
+        // A channel's name is "CONNECTION (NUMBER)".
+        connectionDetails?.connectionName ?? connectionDetails?.name
+            ?? name.lastIndex(of: "(").map { String(name[..<$0].dropLast()) }
+    }
+}

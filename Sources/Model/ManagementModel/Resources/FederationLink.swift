@@ -1,0 +1,54 @@
+/// One link from an upstream to a federated exchange or queue: an item of `/api/federation-links`. It never holds a
+/// password.
+package struct FederationLink: Hashable, Sendable, Codable {
+    /// The vhost of the federated exchange or queue.
+    package var vhost: String
+    /// The name of the upstream.
+    package var upstream: String
+    /// "exchange" or "queue".
+    package var type: String
+    /// The name of the federated exchange or queue.
+    package var resource: String
+    /// The name of the exchange or queue at the upstream; LavinMQ does not report it.
+    package var upstreamResource: String?
+    /// The upstream broker.
+    package var uri: String?
+    /// "starting", "running", "error" or "shutdown"; on LavinMQ also "stopped", "terminating" and "terminated".
+    package var status: String?
+    /// Why it does not run.
+    package var error: String?
+    /// When its status changed, as the broker writes it.
+    package var since: String?
+    /// The node that runs it.
+    package var node: String?
+    /// What a restart names it by, together with the node.
+    package var id: String?
+    /// The channel on which it publishes the upstream's messages.
+    package var channel: ChannelInfo?
+
+    enum CodingKeys: String, CodingKey {
+        case vhost, upstream, type, resource, uri, status, error, node, id
+        case upstreamResource = "upstream_resource"
+        case since = "timestamp"
+        case channel = "local_channel"
+    }
+
+    /// Reads the link leniently. RabbitMQ names the fields after the type (`queue`, `upstream_queue`); LavinMQ writes
+    /// `resource`.
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        let byType = try decoder.container(keyedBy: FieldName.self)
+        vhost = try container.decode(String.self, forKey: .vhost)
+        upstream = try container.decode(String.self, forKey: .upstream)
+        type = try container.decode(String.self, forKey: .type)
+        resource = try container.text(.resource) ?? byType.decode(String.self, forKey: FieldName(type))
+        upstreamResource = container.text(.upstreamResource) ?? byType.text(FieldName("upstream_" + type))
+        uri = container.text(.uri)?.hidingPasswords
+        status = container.text(.status)
+        error = container.text(.error)?.hidingPasswords
+        since = container.text(.since)
+        node = container.text(.node)
+        id = container.text(.id)
+        channel = container.lenient(.channel)
+    }
+}

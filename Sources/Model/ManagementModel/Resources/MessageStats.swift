@@ -1,0 +1,68 @@
+/// Message counters and rates of a queue or of the whole broker (`message_stats`).
+///
+/// RabbitMQ gives confirms per overview, vhost and channel, never per queue; there `confirm` is `nil`.
+package struct MessageStats: Hashable, Sendable {
+    /// Messages published into it.
+    package var publish: Measured?
+    /// Publisher confirms sent.
+    package var confirm: Measured?
+    /// Deliveries to consumers that acknowledge.
+    package var deliver: Measured?
+    /// Deliveries to consumers that do not acknowledge.
+    package var deliverNoAck: Measured?
+    /// Messages delivered by `basic.get` with acknowledgement.
+    package var get: Measured?
+    /// Messages delivered by `basic.get` without acknowledgement.
+    package var getNoAck: Measured?
+    /// `basic.get` that found the queue empty.
+    package var getEmpty: Measured?
+    /// The sum of `deliver`, `deliver_no_ack`, `get` and `get_no_ack`.
+    package var deliverGet: Measured?
+    /// Acknowledgements received.
+    package var ack: Measured?
+    /// The part of `deliverGet` that had been delivered before.
+    package var redeliver: Measured?
+    /// Mandatory messages returned because no queue was bound.
+    package var returnUnroutable: Measured?
+    /// Messages dropped because no queue was bound.
+    package var dropUnroutable: Measured?
+
+    /// Statistics in which nothing is provided yet.
+    package init() {}
+}
+
+extension MessageStats: Codable {
+    private static var fields: [(String, WritableKeyPath<MessageStats, Measured?>)] {
+        [
+            ("publish", \.publish), ("confirm", \.confirm), ("deliver", \.deliver),
+            ("deliver_no_ack", \.deliverNoAck), ("get", \.get), ("get_no_ack", \.getNoAck),
+            ("get_empty", \.getEmpty), ("deliver_get", \.deliverGet), ("ack", \.ack), ("redeliver", \.redeliver),
+            ("return_unroutable", \.returnUnroutable), ("drop_unroutable", \.dropUnroutable),
+        ]
+    }
+
+    /// Reads the object leniently: a counter that is missing or no number is `nil`.
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: FieldName.self)
+        for (name, path) in Self.fields {
+            self[keyPath: path] = container.measured(name)
+        }
+    }
+
+    /// Adds the counters of another part of the broker.
+    package func adding(_ other: MessageStats) -> MessageStats {
+        var sum = self
+        for (_, path) in Self.fields {
+            sum[keyPath: path] = Measured.sum(self[keyPath: path], other[keyPath: path])
+        }
+        return sum
+    }
+
+    /// Writes every counter that is provided.
+    package func encode(to encoder: any Encoder) throws {
+        var container = encoder.container(keyedBy: FieldName.self)
+        for (name, path) in Self.fields {
+            try container.encode(self[keyPath: path], name)
+        }
+    }
+}

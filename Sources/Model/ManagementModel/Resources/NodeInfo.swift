@@ -1,0 +1,129 @@
+/// One broker node: an entry of `/api/nodes`.
+///
+/// A node that is down is listed with its name and `running: false` and nothing else. LavinMQ lists only the
+/// node that answers.
+package struct NodeInfo: Hashable, Sendable, Codable {
+    /// Its name, such as `rabbit@host`.
+    package var name: String
+    /// Whether it runs; `nil` where the broker does not say.
+    package var running: Bool?
+    /// "disc" or "ram".
+    package var type: String?
+    /// Memory in use, bytes.
+    package var memUsed: Int?
+    /// The memory high watermark, bytes.
+    package var memLimit: Int?
+    /// True while publishers are blocked for memory.
+    package var memAlarm: Bool?
+    /// Free disk space for the data, bytes; also `nil` where disk monitoring is off.
+    package var diskFree: Int?
+    /// The least free space before publishers are blocked, bytes.
+    package var diskFreeLimit: Int?
+    /// True while publishers are blocked for disk space.
+    package var diskFreeAlarm: Bool?
+    /// File descriptors in use.
+    package var fdUsed: Int?
+    /// Most file descriptors that it may open.
+    package var fdTotal: Int?
+    /// Sockets in use.
+    package var socketsUsed: Int?
+    /// Most sockets that clients may open.
+    package var socketsTotal: Int?
+    /// The number of its process in the operating system.
+    package var processID: String?
+    /// Processes (Erlang) waiting to run.
+    package var runQueue: Int?
+    /// Logical processors.
+    package var processors: Int?
+    /// Time since start, milliseconds.
+    package var uptime: Int?
+    /// Nodes that this node considers separated from it by a network partition.
+    package var partitions: [String]
+    /// True while the node is put into maintenance mode.
+    package var beingDrained: Bool?
+    /// The RabbitMQ release that it runs, such as "4.2.5"; nil for a node that is down, and for other brokers.
+    package var version: String?
+    /// For each node that it is connected to, whether it has received anything from there between its last two samples
+    /// (`cluster_links`). Nil without statistics. It is read, and not written.
+    package var peerTraffic: [String: Bool]?
+
+    /// A node of which only the name is known.
+    package init(name: String) {
+        self.name = name
+        partitions = []
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case name, running, type, processors, uptime, partitions
+        case memUsed = "mem_used"
+        case memLimit = "mem_limit"
+        case memAlarm = "mem_alarm"
+        case diskFree = "disk_free"
+        case diskFreeLimit = "disk_free_limit"
+        case diskFreeAlarm = "disk_free_alarm"
+        case fdUsed = "fd_used"
+        case fdTotal = "fd_total"
+        case socketsUsed = "sockets_used"
+        case socketsTotal = "sockets_total"
+        case processID = "os_pid"
+        case runQueue = "run_queue"
+        case beingDrained = "being_drained"
+        case version = "rabbitmq_version"
+    }
+
+    private struct Application: Decodable { let name, version: String }
+    private struct Link: Decodable {
+        struct Statistics: Decodable {
+            let received: RateDetails?
+
+            enum CodingKeys: String, CodingKey { case received = "recv_bytes_details" }
+        }
+
+        let name: String
+        let stats: Statistics
+    }
+
+    /// - Throws: Unless the JSON is an object with the name.
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        name = try container.decode(String.self, forKey: .name)
+        running = container.lenient(.running)
+        type = container.text(.type)
+        memUsed = container.count(.memUsed)
+        memLimit = container.count(.memLimit)
+        memAlarm = container.lenient(.memAlarm)
+        diskFree = container.count(.diskFree)
+        diskFreeLimit = container.count(.diskFreeLimit)
+        diskFreeAlarm = container.lenient(.diskFreeAlarm)
+        fdUsed = container.count(.fdUsed)
+        fdTotal = container.count(.fdTotal)
+        socketsUsed = container.count(.socketsUsed)
+        socketsTotal = container.count(.socketsTotal)
+        // RabbitMQ 4 no longer counts sockets, and writes 0 for both.
+        if socketsUsed == 0, socketsTotal == 0 { (socketsUsed, socketsTotal) = (nil, nil) }
+        processID = container.text(.processID)
+        runQueue = container.count(.runQueue)
+        processors = container.count(.processors)
+        uptime = container.count(.uptime)
+        partitions = container.lenient(.partitions) ?? []
+        beingDrained = container.lenient(.beingDrained)
+        version = container.text(.version)
+        let others = try decoder.container(keyedBy: FieldName.self)
+        let links: [Link]? = others.lenient(FieldName("cluster_links"))
+        peerTraffic = links.map {
+            Dictionary($0.compactMap { link in link.stats.received.map { (link.name, $0.rate ?? 0 > 0) } }) { $1 }
+        }
+        // RabbitMQ 3 has its release only in the list of Erlang applications.
+        guard version == nil else { return }
+        let applications: [Application]? = others.lenient(FieldName("applications"))
+        version = applications?.first { $0.name == "rabbit" }?.version
+    }
+}
+
+extension NodeInfo {
+    /// The state as far as the node list tells. RabbitMQ still lists a node as being drained after it has stopped.
+    package var state: FaultState.State {
+        if beingDrained == true { return running == false ? .stopped : .draining }
+        return running == false ? .down : .running
+    }
+}

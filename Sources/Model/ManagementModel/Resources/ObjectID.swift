@@ -1,0 +1,32 @@
+/// The identity of a queue or an exchange: its vhost and name. Selections keep this and never a row number.
+package struct ObjectID: Hashable, Sendable, Codable, Comparable {
+    package var vhost: String
+    /// The name within the vhost.
+    package var name: String
+
+    /// An identity.
+    package init(vhost: String, name: String) {
+        self.vhost = vhost
+        self.name = name
+    }
+
+    /// Whether both names have the same bytes; see ``ExactName``.
+    package static func == (left: ObjectID, right: ObjectID) -> Bool {
+        left.name.exact == right.name.exact && left.vhost.exact == right.vhost.exact
+    }
+
+    /// Hashes the bytes of both names.
+    package func hash(into hasher: inout Hasher) {
+        hasher.combine(vhost.exact)
+        hasher.combine(name.exact)
+    }
+
+    /// By vhost, then by name.
+    package static func < (left: ObjectID, right: ObjectID) -> Bool {
+        left.vhost.exact == right.vhost.exact
+            ? left.name.exact < right.name.exact : left.vhost.exact < right.vhost.exact
+    }
+}
+
+/// A queue's identity.
+package typealias QueueID = ObjectID

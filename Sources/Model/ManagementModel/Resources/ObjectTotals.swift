@@ -1,0 +1,35 @@
+/// How many objects of each kind the broker has (`object_totals` of `/api/overview`).
+package struct ObjectTotals: Hashable, Sendable, Codable {
+    /// Open connections.
+    package var connections: Int?
+    /// Open channels.
+    package var channels: Int?
+    /// Exchanges over all vhosts.
+    package var exchanges: Int?
+    /// Queues over all vhosts.
+    package var queues: Int?
+    /// Consumers over all queues.
+    package var consumers: Int?
+
+    /// Totals of which any may be unknown.
+    package init(
+        connections: Int? = nil, channels: Int? = nil, exchanges: Int? = nil, queues: Int? = nil,
+        consumers: Int? = nil
+    ) {
+        self.connections = connections
+        self.channels = channels
+        self.exchanges = exchanges
+        self.queues = queues
+        self.consumers = consumers
+    }
+
+    /// - Throws: If the JSON is no object. Every field may be missing.
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        connections = container.count(.connections)
+        channels = container.count(.channels)
+        exchanges = container.count(.exchanges)
+        queues = container.count(.queues)
+        consumers = container.count(.consumers)
+    }
+}

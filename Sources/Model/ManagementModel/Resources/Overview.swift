@@ -1,0 +1,134 @@
+/// The broker at a glance: `/api/overview`.
+package struct Overview: Hashable, Sendable, Codable {
+    /// The RabbitMQ whose behaviour Warren keeps. Warren gives that as its product and version, because clients choose
+    /// features by them: kombu, for example, sets the prefetch of a Celery worker otherwise.
+    package static let compatibleVersion = "3.10.8"
+
+    /// The node that answered.
+    package var node: String?
+    package var clusterName: String?
+    /// "RabbitMQ", also from Warren; LavinMQ does not give it.
+    package var productName: String?
+    /// The product's own version.
+    package var productVersion: String?
+    /// The RabbitMQ version; for other products the one they claim to be compatible with.
+    package var rabbitmqVersion: String?
+    /// The version of RabbitMQ's management plugin.
+    package var managementVersion: String?
+    /// LavinMQ's version, given by LavinMQ only.
+    package var lavinmqVersion: String?
+    /// Warren's version, given by Warren only.
+    package var warrenVersion: String?
+    /// "none", "basic" or "detailed": whether the broker computes rates.
+    package var ratesMode: String?
+    /// True where the operator has switched statistics off.
+    package var statisticsDisabled: Bool?
+    /// Messages over all queues.
+    package var queueTotals: QueueTotals
+    /// Objects of each kind.
+    package var objectTotals: ObjectTotals
+    /// Message counters of the whole broker.
+    package var messageStats: MessageStats
+    /// How many connections were opened since the nodes started, and how many per second.
+    package var connectionsCreated: Measured? { churn?.connectionsCreated }
+    private var churn: Churn?
+    /// Where the broker listens.
+    package var listeners: [Listener]
+
+    /// Whether the reply names a product or a version; otherwise it does not come from a broker.
+    package var namesBroker: Bool { productName != nil || rabbitmqVersion != nil || lavinmqVersion != nil }
+
+    /// An overview in which nothing is provided yet.
+    package init() {
+        queueTotals = QueueTotals()
+        objectTotals = ObjectTotals()
+        messageStats = MessageStats()
+        listeners = []
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case node
+        case clusterName = "cluster_name"
+        case productName = "product_name"
+        case productVersion = "product_version"
+        case rabbitmqVersion = "rabbitmq_version"
+        case managementVersion = "management_version"
+        case lavinmqVersion = "lavinmq_version"
+        case warrenVersion = "warren_version"
+        case ratesMode = "rates_mode"
+        case statisticsDisabled = "disable_stats"
+        case queueTotals = "queue_totals"
+        case objectTotals = "object_totals"
+        case messageStats = "message_stats"
+        case churn = "churn_rates"
+        case listeners
+    }
+
+    private struct Churn: Hashable, Sendable, Codable {
+        let connectionsCreated: Measured?
+
+        init(from decoder: any Decoder) throws {
+            connectionsCreated = try decoder.container(keyedBy: FieldName.self).measured("connection_created")
+        }
+
+        func encode(to encoder: any Encoder) throws {
+            var container = encoder.container(keyedBy: FieldName.self)
+            try container.encode(connectionsCreated, "connection_created")
+        }
+    }
+
+    /// - Throws: If the JSON is no object. Every field may be missing.
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        node = container.text(.node)
+        clusterName = container.text(.clusterName)
+        productName = container.text(.productName)
+        productVersion = container.text(.productVersion)
+        rabbitmqVersion = container.text(.rabbitmqVersion)
+        managementVersion = container.text(.managementVersion)
+        lavinmqVersion = container.text(.lavinmqVersion)
+        warrenVersion = container.text(.warrenVersion)
+        ratesMode = container.text(.ratesMode)
+        statisticsDisabled = container.lenient(.statisticsDisabled)
+        queueTotals = container.lenient(.queueTotals) ?? QueueTotals()
+        objectTotals = container.lenient(.objectTotals) ?? ObjectTotals()
+        messageStats = container.lenient(.messageStats) ?? MessageStats()
+        churn = container.lenient(.churn)
+        listeners = container.lenient(.listeners) ?? []
+    }
+}
+
+/// One listening socket of a node (`listeners` of `/api/overview`).
+package struct Listener: Hashable, Sendable, Codable {
+    /// The node it belongs to.
+    package var node: String?
+    /// "amqp", "amqp/ssl", "http", "clustering" …
+    package var `protocol`: String?
+    /// The bound address.
+    package var ipAddress: String?
+    /// The bound port.
+    package var port: Int?
+
+    package init(node: String? = nil, protocol: String? = nil, ipAddress: String? = nil, port: Int? = nil) {
+        self.node = node
+        self.protocol = `protocol`
+        self.ipAddress = ipAddress
+        self.port = port
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case node
+        case `protocol`
+        case ipAddress = "ip_address"
+        case port
+    }
+
+    /// - Throws: If the JSON is no object. Every field may be missing.
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        node = container.text(.node)
+        `protocol` = container.text(.protocol)
+        ipAddress = container.text(.ipAddress)
+        port = container.count(.port)
+    }
+}

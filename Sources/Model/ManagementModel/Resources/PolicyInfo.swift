@@ -1,0 +1,50 @@
+/// One policy: an item of `/api/policies`.
+package struct PolicyInfo: Hashable, Sendable, Codable {
+    /// The vhost it belongs to.
+    package var vhost: String
+    /// Its name within the vhost.
+    package var name: String
+    /// The regular expression that the names of its objects match.
+    package var pattern: String
+    /// What it is for: "queues", "exchanges" or "all".
+    package var appliesTo: String
+    /// Of several policies that match a name, only the one of the highest priority counts.
+    package var priority: Int
+    /// Its settings.
+    package var definition: [String: JSONValue]
+    /// Whether it is an operator policy: it applies together with the normal policy, and the smaller of two numbers
+    /// counts (https://www.rabbitmq.com/docs/policies#operator-policies).
+    package var isOperator = false
+
+    /// Its identity.
+    package var id: ObjectID { ObjectID(vhost: vhost, name: name) }
+
+    /// A policy; by default it applies to queues and exchanges.
+    package init(
+        vhost: String, name: String, pattern: String, appliesTo: String = "all", priority: Int = 0,
+        definition: [String: JSONValue]
+    ) {
+        self.vhost = vhost
+        self.name = name
+        self.pattern = pattern
+        self.appliesTo = appliesTo
+        self.priority = priority
+        self.definition = definition
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case vhost, name, pattern, priority, definition
+        case appliesTo = "apply-to"
+    }
+
+    /// - Throws: Unless the JSON is an object with vhost, name and pattern.
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        vhost = try container.decode(String.self, forKey: .vhost)
+        name = try container.decode(String.self, forKey: .name)
+        pattern = try container.decode(String.self, forKey: .pattern)
+        appliesTo = container.text(.appliesTo) ?? "all"
+        priority = container.count(.priority) ?? 0
+        definition = container.table(.definition)
+    }
+}

@@ -1,0 +1,236 @@
+/// One queue: an item of `/api/queues`, or `/api/queues/VHOST/NAME` with its consumers.
+///
+/// A queue may be a stub: declared moments ago, or its node is down, so that it has a name and no statistics.
+/// `nil` means "not provided" and is shown as "–"; 0 is a measurement.
+///
+/// It has the properties of ``QueueFields``. They take a kilobyte, so pages, rows and recordings share them.
+@dynamicMemberLookup
+package struct QueueInfo: Hashable, Sendable, Codable {
+    @usableFromInline var storage: Indirect<QueueFields>
+
+    package init(_ fields: QueueFields) { storage = Indirect(wrappedValue: fields) }
+
+    /// A queue of which only the identity is known.
+    package init(vhost: String, name: String) { self.init(QueueFields(vhost: vhost, name: name)) }
+
+    /// - Throws: Unless the JSON is an object with vhost and name.
+    package init(from decoder: any Decoder) throws { self.init(try QueueFields(from: decoder)) }
+
+    /// Writes the fields that are provided, under RabbitMQ's names.
+    package func encode(to encoder: any Encoder) throws { try fields.encode(to: encoder) }
+
+    /// Its identity.
+    package var id: QueueID { QueueID(vhost: self.vhost, name: self.name) }
+
+    /// A copy of all fields.
+    package var fields: QueueFields { storage.wrappedValue }
+
+    /// Makes `queue.name` one read from memory. The key path `\QueueInfo.name` is much slower (Swift 6.3), so use a
+    /// closure for long lists.
+    @inlinable package subscript<Value>(dynamicMember field: WritableKeyPath<QueueFields, Value>) -> Value {
+        @inline(__always) get { storage.box.value[keyPath: field] }
+        @inline(__always) set { storage.wrappedValue[keyPath: field] = newValue }
+    }
+}
+
+/// All that a broker reports of a queue.
+package struct QueueFields: Hashable, Sendable, Codable {
+    /// The vhost it lives in.
+    package var vhost: String
+    /// Its name within the vhost.
+    package var name: String
+    /// "classic", "quorum", "stream" or a plugin's type; `nil` where the broker does not say.
+    package var type: String?
+    /// Whether its definition survives a restart.
+    package var durable: Bool?
+    /// Whether it is deleted with its last consumer.
+    package var autoDelete: Bool?
+    /// Whether it belongs to one connection.
+    package var exclusive: Bool?
+    /// The connection that an exclusive queue belongs to. RabbitMQ names it only with the single queue.
+    package var owner: Owner?
+    /// Whether a plugin owns it, so that the broker refuses to delete it (RabbitMQ 4).
+    package var isProtected: Bool?
+    /// The arguments it was declared with.
+    package var arguments: [String: JSONValue]
+    /// The policy that applies to it.
+    package var policy: String?
+    /// The operator policy that applies to it, in addition to `policy`.
+    package var operatorPolicy: String?
+    /// The combined settings of both policies; empty without a policy, and `nil` where the broker does not say.
+    package var effectivePolicyDefinition: [String: JSONValue]?
+    /// The node it lives on (its leader's, where it is replicated).
+    package var node: String?
+    /// "running", "idle", "flow", "down", "minority", "stopped" …
+    package var state: String?
+
+    /// Ready and unacknowledged together; of a quorum queue also delayed messages and kept dead letters.
+    package var messages: Int?
+    /// Messages waiting for a consumer.
+    package var messagesReady: Int?
+    /// Messages delivered and not yet acknowledged.
+    package var messagesUnacknowledged: Int?
+    /// The bodies' size, bytes.
+    package var messageBytes: Int?
+    /// The part of `messageBytes` that a restart keeps: persistent messages in a durable queue.
+    package var messageBytesPersistent: Int?
+    /// The size of the bodies of the ready messages, bytes.
+    package var messageBytesReady: Int?
+    /// The size of the bodies of the unacknowledged messages, bytes.
+    package var messageBytesUnacknowledged: Int?
+    /// How quickly `messages` changes.
+    package var messagesDetails: RateDetails?
+    /// How quickly `messagesReady` changes.
+    package var messagesReadyDetails: RateDetails?
+    /// How quickly `messagesUnacknowledged` changes.
+    package var messagesUnacknowledgedDetails: RateDetails?
+    /// Consumers attached.
+    package var consumers: Int?
+    /// Memory of the queue's process, bytes.
+    package var memory: Int?
+    /// The share of time in which it could deliver immediately, 0 to 1.
+    package var consumerUtilisation: Double?
+    /// Its counters and rates; `nil` where statistics were not asked for or never came.
+    package var messageStats: MessageStats?
+    /// Since when it has been idle, as the broker writes it.
+    package var idleSince: String?
+
+    /// The node of the leader (quorum queues and streams).
+    package var leader: String?
+    /// The nodes that hold a replica.
+    package var members: [String]?
+    /// The members that are up.
+    package var online: [String]?
+    /// The mirrors of a mirrored classic queue (3.x).
+    package var mirrors: [String]?
+    /// The mirrors that are in sync.
+    package var synchronisedMirrors: [String]?
+
+    /// How often a message of a quorum queue may be returned before it is dropped or dead-lettered (RabbitMQ 4,
+    /// Warren). Negative for no limit, as in the queue's arguments.
+    package var deliveryLimit: Int?
+    /// Which returned messages a quorum queue delays, as RabbitMQ 4.3 writes it: "disabled", or
+    /// "all (min: 1000ms, max: 30000ms)".
+    package var delayedRetry: String?
+    /// Messages that wait for a delayed retry. They count in `messages`, but are neither ready nor unacknowledged.
+    package var messagesDelayed: Int?
+    /// When the first delayed message becomes ready, milliseconds since 1970.
+    package var nextDelayedAt: Int?
+    /// Those of the ready messages that were delivered before. They are delivered first.
+    package var messagesReturned: Int?
+    /// Dead letters that a quorum queue keeps until their target queues confirm them (`at-least-once`). They count in
+    /// `messages`, but are neither ready nor unacknowledged.
+    package var messagesDeadLettered: Int?
+    /// The ready messages of a quorum queue by their priority, without the returned ones.
+    package var messagesByPriority: [String: Int]?
+
+    /// The tag of the one consumer that gets deliveries, in a queue with `x-single-active-consumer`.
+    package var singleActiveConsumerTag: String?
+    /// Its consumers, given with the single queue only.
+    package var consumerDetails: [ConsumerInfo]?
+
+    /// The connection of an exclusive queue.
+    package struct Owner: Hashable, Sendable, Codable {
+        /// The connection's name.
+        package var name: String
+
+        /// The connection with a name.
+        package init(name: String) { self.name = name }
+    }
+
+    init(vhost: String, name: String) {
+        self.vhost = vhost
+        self.name = name
+        arguments = [:]
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case vhost, name, type, durable, exclusive, arguments, policy, node, state, messages, consumers, memory
+        case leader, members, online
+        case autoDelete = "auto_delete"
+        case owner = "owner_pid_details"
+        case isProtected = "internal"
+        case messagesReady = "messages_ready"
+        case messagesUnacknowledged = "messages_unacknowledged"
+        case messageBytes = "message_bytes"
+        case messageBytesPersistent = "message_bytes_persistent"
+        case messageBytesReady = "message_bytes_ready"
+        case messageBytesUnacknowledged = "message_bytes_unacknowledged"
+        case messagesDetails = "messages_details"
+        case messagesReadyDetails = "messages_ready_details"
+        case messagesUnacknowledgedDetails = "messages_unacknowledged_details"
+        case consumerUtilisation = "consumer_utilisation"
+        case effectivePolicyDefinition = "effective_policy_definition"
+        case operatorPolicy = "operator_policy"
+        case deliveryLimit = "delivery_limit"
+        case delayedRetry = "delayed_retry"
+        case messagesDelayed = "messages_delayed"
+        case nextDelayedAt = "next_delayed_at"
+        case messagesReturned = "messages_ready_returned"
+        case messagesDeadLettered = "messages_dlx"
+        case messagesByPriority = "messages_by_priority"
+        case messageStats = "message_stats"
+        case idleSince = "idle_since"
+        case mirrors = "slave_nodes"
+        case synchronisedMirrors = "synchronised_slave_nodes"
+        case singleActiveConsumerTag = "single_active_consumer_tag"
+        case consumerDetails = "consumer_details"
+    }
+
+    /// - Throws: Unless the JSON is an object with vhost and name.
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        vhost = try container.decode(String.self, forKey: .vhost)
+        name = try container.decode(String.self, forKey: .name)
+        arguments = container.table(.arguments)
+        type = container.text(.type) ?? arguments["x-queue-type"]?.stringValue
+        // The list without statistics has another name for this type.
+        if type == "MQTT QoS 0" { type = QueueInfo.mqttQoS0Type }
+        durable = container.lenient(.durable)
+        autoDelete = container.lenient(.autoDelete)
+        exclusive = container.lenient(.exclusive)
+        owner = container.lenient(.owner)
+        isProtected = container.lenient(.isProtected)
+        policy = container.text(.policy)
+        operatorPolicy = container.text(.operatorPolicy)
+        effectivePolicyDefinition = container.lenient(.effectivePolicyDefinition)
+        node = container.word(.node)
+        state = container.text(.state)
+        messages = container.count(.messages)
+        messagesReady = container.count(.messagesReady)
+        messagesUnacknowledged = container.count(.messagesUnacknowledged)
+        messageBytes = container.count(.messageBytes)
+        messageBytesPersistent = container.count(.messageBytesPersistent)
+        messageBytesReady = container.count(.messageBytesReady)
+        messageBytesUnacknowledged = container.count(.messageBytesUnacknowledged)
+        messagesDetails = container.lenient(.messagesDetails)
+        messagesReadyDetails = container.lenient(.messagesReadyDetails)
+        messagesUnacknowledgedDetails = container.lenient(.messagesUnacknowledgedDetails)
+        consumers = container.count(.consumers)
+        memory = container.count(.memory)
+        // Without a consumer RabbitMQ writes 0, which reads as consumers that are always busy.
+        consumerUtilisation = consumers == 0 ? nil : container.lenient(.consumerUtilisation)
+        messageStats = container.lenient(.messageStats)
+        idleSince = container.text(.idleSince)
+        deliveryLimit = container.count(.deliveryLimit) ?? (container.text(.deliveryLimit) == "unlimited" ? -1 : nil)
+        delayedRetry = container.text(.delayedRetry)
+        messagesDelayed = container.count(.messagesDelayed)
+        nextDelayedAt = container.count(.nextDelayedAt)
+        messagesReturned = container.count(.messagesReturned)
+        messagesDeadLettered = container.count(.messagesDeadLettered)
+        messagesByPriority = container.lenient(.messagesByPriority)
+        leader = container.word(.leader)
+        members = container.lenient(.members)
+        online = container.lenient(.online)
+        mirrors = container.lenient(.mirrors)
+        synchronisedMirrors = container.lenient(.synchronisedMirrors)
+        singleActiveConsumerTag = container.text(.singleActiveConsumerTag)
+        consumerDetails = container.lenient(.consumerDetails)
+        consumerDetails = consumerDetails?.map { $0.corrected(activeTag: singleActiveConsumerTag) }
+    }
+}
+
+extension QueueInfo {
+    /// Whether its state lets it serve clients. A queue without a state counts as serving.
+    package var isServing: Bool { self.state.map(["running", "idle", "flow", "syncing", "live"].contains) ?? true }
+}

@@ -1,0 +1,55 @@
+/// One member of a quorum queue's group, as it sees itself: an item of `/api/queues/quorum/VHOST/NAME/status` (RabbitMQ
+/// 3.13 and later, Warren).
+package struct ReplicaStatus: Hashable, Sendable, Codable {
+    /// The node it is on.
+    package var node: String
+    /// "leader", "follower", "candidate", "pre_vote", or why nothing is known, such as "noproc".
+    package var state: String?
+    /// "voter", "promotable" …
+    package var membership: String?
+    /// The latest term it has seen.
+    package var term: Int?
+    /// The last entry of its log.
+    package var lastLogIndex: Int?
+    /// The last entry that is durable there.
+    package var lastWritten: Int?
+    /// The last entry it knows to be committed.
+    package var commitIndex: Int?
+    /// The last entry it has applied.
+    package var lastApplied: Int?
+    /// The last entry that is in its snapshot.
+    package var snapshotIndex: Int?
+
+    /// Whether the member runs and answers. The stopped member of a drained node still has the figures of its log.
+    package var isUp: Bool { !["noproc", "noconnection", "nodedown", "timeout", "unknown"].contains(state) }
+
+    /// A member of which only the node is known.
+    package init(node: String) { self.node = node }
+
+    enum CodingKeys: String, CodingKey {
+        case node = "Node Name"
+        case state = "Raft State"
+        case membership = "Membership"
+        case term = "Term"
+        case lastLogIndex = "Last Log Index"
+        case lastWritten = "Last Written"
+        case commitIndex = "Commit Index"
+        case lastApplied = "Last Applied"
+        case snapshotIndex = "Snapshot Index"
+    }
+
+    /// - Throws: Unless the JSON is an object with the node.
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        node = try container.decode(String.self, forKey: .node)
+        state = container.text(.state)
+        membership = container.word(.membership)
+        term = container.count(.term)
+        lastLogIndex = container.count(.lastLogIndex)
+        lastWritten = container.count(.lastWritten)
+        commitIndex = container.count(.commitIndex)
+        lastApplied = container.count(.lastApplied)
+        // RabbitMQ writes -1 before the first snapshot.
+        snapshotIndex = container.count(.snapshotIndex).flatMap { $0 < 0 ? nil : $0 }
+    }
+}

@@ -1,0 +1,133 @@
+/// One shovel: an item of `/api/shovels`, together with its parameter. It never holds a password.
+package struct ShovelInfo: Hashable, Sendable, Codable {
+    package var name: String
+    /// Its vhost; nil for a static shovel, which a node's configuration file defines.
+    package var vhost: String?
+    /// The node that runs it.
+    package var node: String?
+    /// In lower case: "starting", "running", "flow", "blocked" or "terminated"; on LavinMQ also "paused", "stopped" and
+    /// "error". Nil if the shovel is defined, but no node reports it.
+    package var state: String?
+    /// Why it has ended.
+    package var reason: String?
+    /// When its state changed, in the broker's local time.
+    package var since: String?
+    /// Messages moved since it started (RabbitMQ 4.3, LavinMQ).
+    package var forwarded: Int?
+    /// Messages that it holds until the destination takes more.
+    package var pending: Int?
+    /// Messages left until it deletes itself; nil if it has no such limit.
+    package var remaining: Int?
+    /// Where it takes messages from.
+    package var source = End()
+    /// Where it publishes them.
+    package var destination = End()
+    /// The value of its parameter; nil for a static shovel, and if the user may not read parameters.
+    package private(set) var definition: [String: JSONValue]?
+
+    /// The source or the destination of a shovel.
+    package struct End: Hashable, Sendable {
+        /// The broker; several are separated by commas.
+        package var uri: String?
+        package var queue: String?
+        package var exchange: String?
+        /// The routing key that goes with the exchange.
+        package var key: String?
+        /// The address, if this end speaks AMQP 1.0.
+        package var address: String?
+
+        /// The ends of the names of its fields. The status writes `src_exchange_key`, the parameter `src-exchange-key`.
+        fileprivate static var fields: [(name: String, path: WritableKeyPath<End, String?>)] {
+            [
+                ("uri", \.uri), ("queue", \.queue), ("exchange", \.exchange), ("exchange_key", \.key),
+                ("address", \.address),
+            ]
+        }
+
+        /// Sets the fields that are still unknown. `value` gets a name such as `src_uri`.
+        fileprivate mutating func fill(_ prefix: String, _ value: (String) -> JSONValue?) {
+            for (name, path) in Self.fields where self[keyPath: path] == nil {
+                switch value("\(prefix)_\(name)")?.hidingPasswords {
+                case .string(let text)?: self[keyPath: path] = text
+                case .array(let texts)?: self[keyPath: path] = texts.map(\.description).joined(separator: ", ")
+                default: break
+                }
+            }
+        }
+    }
+
+    /// A shovel of which only the identity is known.
+    package init(vhost: String?, name: String) {
+        self.vhost = vhost
+        self.name = name
+    }
+
+    /// Joins the reports of the nodes with the parameters of the component `shovel`, ordered by vhost and name.
+    ///
+    /// Only a running shovel reports its ends, and on LavinMQ none does, so they come from the parameter. A parameter
+    /// without a report becomes a shovel without a state. Every node runs its own static shovels. If several nodes report
+    /// the same dynamic shovel, the one that runs counts.
+    package static func list(reports: [ShovelInfo], parameters: [ParameterInfo]) -> [ShovelInfo] {
+        var dynamic: [ObjectID: ShovelInfo] = [:]
+        for report in reports {
+            guard let id = report.vhost.map({ ObjectID(vhost: $0, name: report.name) }) else { continue }
+            if dynamic[id]?.state != "running" { dynamic[id] = report }
+        }
+        for parameter in parameters {
+            guard let vhost = parameter.vhost else { continue }
+            let unreported = ShovelInfo(vhost: vhost, name: parameter.name)
+            dynamic[ObjectID(vhost: vhost, name: parameter.name), default: unreported].define(parameter.value)
+        }
+        return reports.filter { $0.vhost == nil } + dynamic.sorted { $0.key < $1.key }.map(\.value)
+    }
+
+    private mutating func define(_ value: JSONValue) {
+        guard case .object(let fields) = value.hidingPasswords else { return }
+        definition = fields
+        func field(_ name: String) -> JSONValue? { fields[String(name.map { $0 == "_" ? "-" : $0 })] }
+        source.fill("src", field)
+        destination.fill("dest", field)
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case name, vhost, node, state, reason, forwarded, pending, remaining, definition
+        case since = "timestamp"
+    }
+
+    /// Reads the report leniently; only the name must be there. LavinMQ writes `error`, `message_count` and "Running".
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        let others = try decoder.container(keyedBy: FieldName.self)
+        name = try container.decode(String.self, forKey: .name)
+        vhost = container.text(.vhost)
+        node = container.text(.node)
+        state = container.text(.state)?.lowercased()
+        reason = (container.text(.reason) ?? others.text(FieldName("error")))?.hidingPasswords
+        since = container.text(.since)
+        forwarded = container.count(.forwarded) ?? others.count(FieldName("message_count"))
+        pending = container.count(.pending)
+        remaining = container.count(.remaining)
+        source.fill("src") { others.lenient(FieldName($0)) }
+        destination.fill("dest") { others.lenient(FieldName($0)) }
+    }
+
+    /// Writes the shovel in RabbitMQ's shape, with its definition.
+    package func encode(to encoder: any Encoder) throws {
+        var container = encoder.container(keyedBy: CodingKeys.self)
+        try container.encode(name, forKey: .name)
+        try container.encodeIfPresent(vhost, forKey: .vhost)
+        try container.encodeIfPresent(node, forKey: .node)
+        try container.encodeIfPresent(state, forKey: .state)
+        try container.encodeIfPresent(reason, forKey: .reason)
+        try container.encodeIfPresent(since, forKey: .since)
+        try container.encodeIfPresent(forwarded, forKey: .forwarded)
+        try container.encodeIfPresent(pending, forKey: .pending)
+        try container.encodeIfPresent(remaining, forKey: .remaining)
+        try container.encodeIfPresent(definition, forKey: .definition)
+        var ends = encoder.container(keyedBy: FieldName.self)
+        for (name, path) in End.fields {
+            try ends.encodeIfPresent(source[keyPath: path], forKey: FieldName("src_" + name))
+            try ends.encodeIfPresent(destination[keyPath: path], forKey: FieldName("dest_" + name))
+        }
+    }
+}

@@ -1,0 +1,111 @@
+/// An endpoint that has streams.
+package protocol StreamInspecting: Sendable {
+    /// The streams of a vhost, or of all that the user may see; at most ``EndpointCapabilities/largestPage``.
+    func streams(vhost: String?) async throws(EndpointError) -> [StreamInfo]
+}
+
+/// One stream: an item of `/api/queues`, with the clients that use it over RabbitMQ's stream protocol.
+///
+/// No broker names the first or the last offset over HTTP (RabbitMQ 3.10.8 and 4.3.6, LavinMQ 2.9.1).
+package struct StreamInfo: Hashable, Sendable, Codable {
+    /// What it has in common with other queues.
+    package var queue: QueueInfo
+    /// The number of its files; RabbitMQ 3.10 and LavinMQ do not tell.
+    package var segments: Int?
+    /// Its consumers over the stream protocol; nil without the plugin `rabbitmq_stream_management`.
+    package var readers: [StreamReader]?
+    /// Its publishers over the stream protocol; nil without that plugin.
+    package var publishers: [StreamPublisher]?
+
+    /// A stream of which only the queue is known.
+    package init(_ queue: QueueInfo) { self.queue = queue }
+
+    private enum CodingKeys: String, CodingKey {
+        case segments
+        case readers = "stream_consumers"
+        case publishers = "stream_publishers"
+    }
+
+    /// Reads a queue of any type leniently.
+    package init(from decoder: any Decoder) throws {
+        queue = try QueueInfo(from: decoder)
+        segments = try decoder.container(keyedBy: CodingKeys.self).count(.segments)
+    }
+
+    /// Writes the queue in RabbitMQ's shape, and adds the clients.
+    package func encode(to encoder: any Encoder) throws {
+        try queue.encode(to: encoder)
+        var container = encoder.container(keyedBy: CodingKeys.self)
+        try container.encodeIfPresent(segments, forKey: .segments)
+        try container.encodeIfPresent(readers, forKey: .readers)
+        try container.encodeIfPresent(publishers, forKey: .publishers)
+    }
+}
+
+/// A consumer over the stream protocol: an item of `/api/stream/consumers`.
+package struct StreamReader: Hashable, Sendable, Codable {
+    /// The stream that it reads.
+    package var queue: ObjectID
+    /// Its connection, whose name is in `name`.
+    package var connection: ChannelDetails?
+    /// The properties of its subscription, such as `name`.
+    package var properties: [String: JSONValue]
+    /// The offset of the last chunk that was sent to it.
+    package var offset: Int?
+    /// How far that offset is behind the stream's last committed one.
+    package var lag: Int?
+    /// How many more chunks it has asked for; at 0 the broker sends nothing.
+    package var credits: Int?
+    /// False while another is the single active consumer.
+    package var active: Bool?
+
+    private enum CodingKeys: String, CodingKey {
+        case queue, properties, offset, credits, active
+        case connection = "connection_details"
+        case lag = "offset_lag"
+    }
+
+    /// - Throws: Unless the JSON is an object with the stream.
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        queue = try container.decode(ObjectID.self, forKey: .queue)
+        connection = container.lenient(.connection)
+        properties = container.table(.properties)
+        offset = container.count(.offset)
+        lag = container.count(.lag)
+        credits = container.count(.credits)
+        active = container.lenient(.active)
+    }
+}
+
+/// A publisher over the stream protocol: an item of `/api/stream/publishers`.
+package struct StreamPublisher: Hashable, Sendable, Codable {
+    /// The stream that it writes.
+    package var queue: ObjectID
+    /// Its connection, whose name is in `name`.
+    package var connection: ChannelDetails?
+    /// The name by which the broker removes its duplicates.
+    package var reference: String?
+    /// Messages that it has sent.
+    package var published: Int?
+    /// Messages that the broker has confirmed.
+    package var confirmed: Int?
+    /// Messages that the broker has refused.
+    package var errored: Int?
+
+    private enum CodingKeys: String, CodingKey {
+        case queue, reference, published, confirmed, errored
+        case connection = "connection_details"
+    }
+
+    /// - Throws: Unless the JSON is an object with the stream.
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        queue = try container.decode(ObjectID.self, forKey: .queue)
+        connection = container.lenient(.connection)
+        reference = container.text(.reference)
+        published = container.count(.published)
+        confirmed = container.count(.confirmed)
+        errored = container.count(.errored)
+    }
+}

@@ -1,0 +1,53 @@
+/// One virtual host: an item of `/api/vhosts`.
+package struct VhostInfo: Hashable, Sendable, Codable {
+    package var name: String
+    /// A text for people.
+    package var description: String?
+    /// Words for people and scripts.
+    package var tags: [String]?
+    /// Whether its messages are traced (RabbitMQ, "Firehose Tracer").
+    package var tracing: Bool?
+    /// The type of the queues that are declared without one; nil if the vhost names none.
+    package var defaultQueueType: String?
+    /// Whether the broker refuses to delete it (RabbitMQ 4).
+    package var isProtected: Bool?
+    /// Messages over all its queues.
+    package var messages: Int?
+    /// Messages waiting for a consumer.
+    package var messagesReady: Int?
+    /// Deliveries not yet acknowledged.
+    package var messagesUnacknowledged: Int?
+    /// Message counters of the vhost.
+    package var messageStats: MessageStats?
+    /// Whether the user has no permission in it, and is not shown its queues, exchanges and policies.
+    package var isClosed = false
+
+    /// A vhost of which only the name is known.
+    package init(name: String) { self.name = name }
+
+    enum CodingKeys: String, CodingKey {
+        case name, description, tags, tracing, messages
+        case defaultQueueType = "default_queue_type"
+        case isProtected = "protected_from_deletion"
+        case messagesReady = "messages_ready"
+        case messagesUnacknowledged = "messages_unacknowledged"
+        case messageStats = "message_stats"
+    }
+
+    /// - Throws: Unless the JSON is an object with the name.
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        name = try container.decode(String.self, forKey: .name)
+        description = container.text(.description)
+        tags = container.lenient(.tags)
+        tracing = container.lenient(.tracing)
+        let type = container.text(.defaultQueueType)
+        // RabbitMQ, for none.
+        defaultQueueType = type == "undefined" ? nil : type
+        isProtected = container.lenient(.isProtected)
+        messages = container.count(.messages)
+        messagesReady = container.count(.messagesReady)
+        messagesUnacknowledged = container.count(.messagesUnacknowledged)
+        messageStats = container.lenient(.messageStats)
+    }
+}

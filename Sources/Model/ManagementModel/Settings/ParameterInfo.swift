@@ -1,0 +1,112 @@
+/// A value for the whole broker: an item of `/api/global-parameters`.
+package struct GlobalParameter: Hashable, Sendable, Codable {
+    /// The parameter that holds the name of the cluster.
+    package static let clusterName = "cluster_name"
+
+    package var name: String
+    /// Any JSON.
+    package var value: JSONValue
+
+    package init(name: String, value: JSONValue) {
+        self.name = name
+        self.value = value
+    }
+}
+
+/// A value for one component in one vhost: an item of `/api/parameters` (RabbitMQ, "Parameters").
+///
+/// Without plugins RabbitMQ has two components, and so has Warren: the limits of a vhost, and its operator policies.
+/// These parameters are another form of those settings.
+package struct ParameterInfo: Hashable, Sendable, Codable {
+    /// The component that holds the limits of a vhost, in one parameter named "limits".
+    package static let limitsComponent = "vhost-limits"
+    /// The component that holds operator policies.
+    package static let operatorPolicyComponent = "operator_policy"
+
+    /// Its vhost; nil in the definitions of one vhost.
+    package var vhost: String?
+    /// What it is for.
+    package var component: String
+    /// Its name within the component.
+    package var name: String
+    /// What the component reads.
+    package var value: JSONValue
+
+    package init(vhost: String?, component: String, name: String, value: JSONValue) {
+        self.vhost = vhost
+        self.component = component
+        self.name = name
+        self.value = value
+    }
+
+    /// The settings that the parameter stands for in a vhost.
+    /// - Throws: ``EndpointError/refused(_:reason:)`` with RabbitMQ's words for an unknown component, and for a value
+    ///   of the wrong shape.
+    package func settings(in vhost: String) throws(EndpointError) -> [Setting] {
+        func refusal(_ problem: String) -> EndpointError {
+            .invalid("parameter '\(name)' of '\(component)' in vhost '\(vhost)'", problem)
+        }
+        guard [Self.limitsComponent, Self.operatorPolicyComponent].contains(component) else {
+            throw refusal("component \(component) not found")
+        }
+        guard case .object(let fields) = value else { throw refusal("\(value.erlangTerm) is not a dictionary") }
+        if component == Self.limitsComponent {
+            guard name == "limits" else { throw refusal("the limits of a vhost are the parameter 'limits'") }
+            return try fields.sorted { $0.key < $1.key }.map { name, value throws(EndpointError) in
+                guard let number = value.integerValue else { throw refusal(LimitInfo.noNumber(name, value)) }
+                return .vhostLimit(LimitInfo(owner: vhost, name: name, value: number))
+            }
+        }
+        guard let pattern = fields["pattern"]?.stringValue, case .object(let definition)? = fields["definition"],
+            let target = (fields["apply-to"] ?? "all").stringValue,
+            let priority = (fields["priority"] ?? 0).integerValue
+        else { throw refusal("a policy has a pattern and a definition, and may have apply-to and a priority") }
+        let policy = PolicyInfo(
+            vhost: vhost, name: name, pattern: pattern, appliesTo: target, priority: priority, definition: definition)
+        return [.operatorPolicy(policy)]
+    }
+}
+
+/// One limit of a vhost or of a user (RabbitMQ, "Virtual Hosts": limits; "Per-user Resource Limits").
+package struct LimitInfo: Hashable, Sendable, Codable {
+    /// Most connections to a vhost, or of a user.
+    package static let connections = "max-connections"
+    /// Most queues in a vhost.
+    package static let queues = "max-queues"
+    /// Most channels of a user, in all its connections.
+    package static let channels = "max-channels"
+
+    /// The vhost or the user.
+    package var owner: String
+    /// What is limited.
+    package var name: String
+    /// How many there may be; a negative number means no limit.
+    package var value: Int
+
+    package init(owner: String, name: String, value: Int) {
+        self.owner = owner
+        self.name = name
+        self.value = value
+    }
+
+    /// RabbitMQ's words for a value that is no number.
+    package static func noNumber(_ name: String, _ value: JSONValue) -> String {
+        "\(name) should be a number, actually was \(value.erlangTerm)"
+    }
+}
+
+extension [LimitInfo] {
+    /// The limits of each owner by name; the owners are sorted.
+    package var byOwner: [(owner: String, limits: [String: Int])] {
+        var owners: [ExactName: [String: Int]] = [:]
+        for limit in self { owners[limit.owner.exact, default: [:]][limit.name] = limit.value }
+        return owners.sorted { $0.key < $1.key }.map { ($0.key.wrappedValue, $0.value) }
+    }
+}
+
+extension EndpointError {
+    /// A parameter or a policy is refused, in RabbitMQ's form.
+    package static func invalid(_ resource: String, _ problem: String) -> EndpointError {
+        .refused(resource, reason: "Validation failed\n\n\(problem)\n")
+    }
+}

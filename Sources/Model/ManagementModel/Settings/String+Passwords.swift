@@ -1,0 +1,59 @@
+extension String {
+    /// What the screen and the logs show in place of a password.
+    package static let hiddenPassword = "***"
+
+    /// The text without the passwords of its URIs, and without the value of a `name=value` that is named like a
+    /// secret: `amqp://app:***@host/%2F?password=***`.
+    ///
+    /// The result is for people only, and must never be sent to a broker. A password ends at the last `@` before the
+    /// next URI, because people do not always escape `@`, `/` or a space in it. In doubt too much is hidden.
+    package var hidingPasswords: String {
+        let parts = split(separator: "://", omittingEmptySubsequences: false)
+        return (parts.prefix(1).map(String.init) + parts.dropFirst().map(Self.hidingPasswords(behindScheme:)))
+            .joined(separator: "://").hidingSecretValues
+    }
+
+    private static func hidingPasswords(behindScheme text: Substring) -> String {
+        guard let end = text.lastIndex(of: "@"), let colon = text[..<end].firstIndex(of: ":") else {
+            return String(text)
+        }
+        return text[...colon] + hiddenPassword + text[end...]
+    }
+
+    /// The password of a private key is in the query of a URI (RabbitMQ, "URI Query Parameters").
+    private var hidingSecretValues: String {
+        var (shown, rest) = ("", self[...])
+        while let sign = rest.firstIndex(of: "=") {
+            let name = rest[..<sign].reversed().prefix { $0.isLetter || $0.isNumber || $0 == "_" || $0 == "-" }
+            shown += rest[...sign]
+            rest = rest[sign...].dropFirst()
+            guard JSONValue.isSecret(String(name.reversed())) else { continue }
+            shown += Self.hiddenPassword
+            rest = rest.drop { !"&\" ".contains($0) }
+        }
+        return shown + rest
+    }
+}
+
+extension JSONValue {
+    /// The value without the passwords of its URIs, and without the values of fields that are named like a secret. For
+    /// people only, as ``Swift/String/hidingPasswords`` is.
+    package var hidingPasswords: JSONValue {
+        switch self {
+        case .string(let text): .string(text.hidingPasswords)
+        case .array(let values): .array(values.map(\.hidingPasswords))
+        case .object(let fields):
+            .object(
+                Dictionary(
+                    uniqueKeysWithValues: fields.map { name, value in
+                        (name, Self.isSecret(name) ? .string(.hiddenPassword) : value.hidingPasswords)
+                    }))
+        case .null, .bool, .integer, .number: self
+        }
+    }
+
+    /// Whether the name of a field or of a parameter says that its value is a secret.
+    package static func isSecret(_ name: String) -> Bool {
+        ["passw", "secret", "token", "api_key", "api-key", "apikey"].contains { name.lowercased().contains($0) }
+    }
+}

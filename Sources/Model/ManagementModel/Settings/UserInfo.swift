@@ -1,0 +1,66 @@
+/// One user: an item of `/api/users`, and of the users in definitions.
+package struct UserInfo: Hashable, Sendable, Codable {
+    package var name: String
+    /// A new password in plain text, which the broker hashes. A broker never stores or returns it.
+    package var password: String?
+    /// The salted hash of the password in base64; empty if the user cannot log in with a password.
+    package var passwordHash: String
+    /// RabbitMQ's name of the hash function, such as "rabbit_password_hashing_sha256"; nil for the broker's default.
+    package var hashingAlgorithm: String?
+    /// Its tags; ``EndpointUser/Tag`` has those that mean something to the management API.
+    package var tags: [String]
+    /// Its limits by name. They are settings of their own: setting the user leaves them as they are.
+    package var limits: [String: Int] = [:]
+
+    /// A user; without a password unless told otherwise.
+    package init(
+        name: String, password: String? = nil, passwordHash: String = "", hashingAlgorithm: String? = nil,
+        tags: [String] = []
+    ) {
+        self.name = name
+        self.password = password
+        self.passwordHash = passwordHash
+        self.hashingAlgorithm = hashingAlgorithm
+        self.tags = tags
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case name, password, tags, limits
+        case passwordHash = "password_hash"
+        case hashingAlgorithm = "hashing_algorithm"
+    }
+
+    /// - Throws: Unless the JSON is an object with the name.
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        name = try container.decode(String.self, forKey: .name)
+        password = try container.decodeIfPresent(String.self, forKey: .password)
+        passwordHash = try container.decodeIfPresent(String.self, forKey: .passwordHash) ?? ""
+        hashingAlgorithm = try container.decodeIfPresent(String.self, forKey: .hashingAlgorithm)
+        tags = try container.decodeIfPresent(TagList.self, forKey: .tags)?.tags ?? []
+        limits = try container.object(.limits)
+    }
+}
+
+/// The tags of a user or a vhost, which the API takes as a list or as one text with commas.
+package struct TagList: Decodable, Sendable {
+    /// The tags, without blanks.
+    package let tags: [String]
+
+    /// Reads either form.
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.singleValueContainer()
+        let text = try? container.decode(String.self)
+        let words = try text?.split(separator: ",").map(String.init) ?? container.decode([String].self)
+        tags = words.map { $0.filter { !$0.isWhitespace } }.filter { !$0.isEmpty }
+    }
+}
+
+extension KeyedDecodingContainer {
+    /// The object under `key`; empty where it is absent, `null` or `[]`, which is Erlang's empty list. Throws for other
+    /// values.
+    func object<Value: Decodable>(_ key: Key) throws -> [String: Value] {
+        if (try? nestedUnkeyedContainer(forKey: key))?.isAtEnd == true { return [:] }
+        return try decodeIfPresent([String: Value].self, forKey: key) ?? [:]
+    }
+}

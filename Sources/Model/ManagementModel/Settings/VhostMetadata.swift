@@ -1,0 +1,52 @@
+/// What describes a vhost: the body of `PUT /api/vhosts/NAME`, and an item of the vhosts in definitions.
+package struct VhostMetadata: Hashable, Sendable, Codable {
+    package var name: String
+    /// A text for people.
+    package var description: String
+    /// Words for people and scripts.
+    package var tags: [String]
+    /// The type of durable queues that are declared without one: "classic" or "quorum"; nil if the vhost names none.
+    package var defaultQueueType: String?
+
+    /// Whether it says nothing but the name.
+    package var isPlain: Bool { self == VhostMetadata(name: name) }
+
+    /// A vhost; with nothing but its name unless told otherwise.
+    package init(name: String, description: String = "", tags: [String] = [], defaultQueueType: String? = nil) {
+        self.name = name
+        self.description = description
+        self.tags = tags
+        self.defaultQueueType = defaultQueueType
+    }
+
+    enum CodingKeys: String, CodingKey {
+        case name, description, tags, metadata
+        case defaultQueueType = "default_queue_type"
+    }
+
+    /// Reads each field from the object itself or from its `metadata`: versions of RabbitMQ differ. The name is empty
+    /// if it is missing.
+    package init(from decoder: any Decoder) throws {
+        let outer = try decoder.container(keyedBy: CodingKeys.self)
+        let inner = try? outer.nestedContainer(keyedBy: CodingKeys.self, forKey: .metadata)
+        func field<Value: Decodable>(_ key: CodingKeys, _ type: Value.Type) throws -> Value? {
+            try outer.decodeIfPresent(type, forKey: key) ?? inner?.decodeIfPresent(type, forKey: key)
+        }
+        name = try outer.decodeIfPresent(String.self, forKey: .name) ?? ""
+        description = try field(.description, String.self) ?? ""
+        tags = try field(.tags, TagList.self)?.tags ?? []
+        // RabbitMQ writes "undefined" for none.
+        defaultQueueType = try field(.defaultQueueType, String.self).flatMap { $0 == "undefined" ? nil : $0 }
+    }
+
+    /// Writes the name, and the rest as `metadata` if there is any.
+    package func encode(to encoder: any Encoder) throws {
+        var outer = encoder.container(keyedBy: CodingKeys.self)
+        try outer.encode(name, forKey: .name)
+        guard !isPlain else { return }
+        var inner = outer.nestedContainer(keyedBy: CodingKeys.self, forKey: .metadata)
+        try inner.encode(description, forKey: .description)
+        try inner.encode(tags, forKey: .tags)
+        try inner.encodeIfPresent(defaultQueueType, forKey: .defaultQueueType)
+    }
+}

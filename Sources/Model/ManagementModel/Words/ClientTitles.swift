@@ -1,0 +1,32 @@
+extension ClientName {
+    /// What Warren calls a client: its given name, else its product and address; nil if nothing is known.
+    fileprivate func title(at address: String?) -> String? {
+        // "Pika Python Client Library" would push the address out of its column, and only the address is unique.
+        let word = product?.split(separator: " ").first.map(String.init)
+        let parts = given.map { [$0] } ?? [word, address].compactMap { $0 }
+        return parts.isEmpty ? nil : parts.joined(separator: " ")
+    }
+}
+
+extension ChannelDetails {
+    /// The client's name, else its product and address.
+    package var clientTitle: String? { client.title(at: address ?? connectionName) }
+}
+
+extension ChannelInfo {
+    /// Its client and its number: "checkout (1)".
+    package var title: String { connectionDetails?.clientTitle.map { "\($0) (\(number ?? 0))" } ?? name }
+}
+
+extension ConnectionInfo {
+    /// The client's name, else its product and address.
+    package var title: String { client.title(at: address ?? name) ?? name }
+}
+
+extension ConsumerInfo {
+    /// Its client; its tag if the client has said nothing of itself. The tag of a link is only a number.
+    package var title: String {
+        if isLink { return "its AMQP 1.0 client" }
+        return (channelDetails?.client == ClientName() ? nil : channelDetails?.clientTitle) ?? consumerTag
+    }
+}

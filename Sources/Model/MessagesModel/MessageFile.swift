@@ -1,0 +1,268 @@
+package import Foundation
+
+/// Why a file of messages cannot be read or written: what, where, and what to do.
+package struct MessageFileError: Error, Hashable, CustomStringConvertible {
+    /// A sentence without its full stop.
+    package let description: String
+
+    /// An error with these words.
+    package init(_ description: String) { self.description = description }
+
+    /// The error of the last system call.
+    package init(cannot verb: String, _ path: String) {
+        self.init("cannot \(verb) \(path): \(String(cString: strerror(errno)))")
+    }
+}
+
+/// Reads a file of ``SavedMessage`` lines from its beginning. Used by one thread at a time.
+package final class MessageFileReader: @unchecked Sendable {
+    /// The largest body that RabbitMQ can be set to take, 512 MiB, fits even as Base64.
+    private static let maxLineLength = 768 << 20
+
+    /// The number of the line that was read last, from 1.
+    package private(set) var line = 0
+    /// Differs from that of any other file, and of this one after a change.
+    package let identity: String
+    private let path: String
+    private let descriptor: Int32
+    private let decoder = JSONDecoder()
+    private var buffer: [UInt8] = []
+    private var start = 0
+
+    /// Opens the file.
+    package init(path: String) throws(MessageFileError) {
+        self.path = path
+        descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
+        var status = stat()
+        guard descriptor >= 0, fstat(descriptor, &status) == 0 else { throw MessageFileError(cannot: "read", path) }
+        let changed = (try? FileManager.default.attributesOfItem(atPath: path))?[.modificationDate] as? Date
+        identity = "\(status.st_dev)-\(status.st_ino)-\(status.st_size)-\((changed ?? Date()).timeIntervalSince1970)"
+        guard status.st_mode & S_IFMT == S_IFREG else { throw MessageFileError("\(path) is not a plain file") }
+    }
+
+    deinit { close(descriptor) }
+
+    /// Passes over the lines before this one.
+    package func skip(to first: Int) throws(MessageFileError) {
+        while line + 1 < first {
+            guard try nextLine() != nil else { throw MessageFileError("\(path) has only \(line) lines") }
+        }
+    }
+
+    /// The next message; nil at the end. Empty lines are left out.
+    /// - Throws: If the line is damaged.
+    package func next() throws(MessageFileError) -> SavedMessage? {
+        while let (text, isEnded) = try nextLine() {
+            if text.isEmpty { continue }
+            do throws(SavedMessage.Flaw) { return try SavedMessage(line: text, decoder) } catch {
+                throw MessageFileError(
+                    isEnded || line == 1
+                        ? "line \(line) of \(path) is no saved message: \(error.text); repair it and go on with --from-line \(line), or leave it out with --from-line \(line + 1)"
+                        : "line \(line), the last of \(path), is cut off; a save that is killed leaves that message in its queue"
+                )
+            }
+        }
+        return nil
+    }
+
+    fileprivate func nextLine() throws(MessageFileError) -> (text: Data, isEnded: Bool)? {
+        var searched = 0
+        while true {
+            let text: Data? = buffer.withUnsafeBytes { bytes in
+                guard let base = bytes.baseAddress.map({ $0 + start }),
+                    let end = memchr(base + searched, 10, bytes.count - start - searched)
+                else { return nil }
+                return Data(bytes: base, count: UnsafeRawPointer(end) - base)
+            }
+            if let text {
+                (start, line) = (start + text.count + 1, line + 1)
+                return (text, true)
+            }
+            searched = buffer.count - start
+            guard searched < Self.maxLineLength else {
+                throw MessageFileError("line \(line + 1) of \(path) is too long")
+            }
+            guard try fill() else { break }
+        }
+        guard !buffer.isEmpty else { return nil }
+        defer { (buffer, line) = ([], line + 1) }
+        return (Data(buffer), false)
+    }
+
+    /// Drops the lines that were read, and reads more. Returns false at the end of the file.
+    private func fill() throws(MessageFileError) -> Bool {
+        buffer.removeFirst(start)
+        start = 0
+        var count = 0
+        buffer += [UInt8](unsafeUninitializedCapacity: 1 << 18) { bytes, filled in
+            count = read(descriptor, bytes.baseAddress, 1 << 18)
+            filled = max(0, count)
+        }
+        guard count >= 0 else { throw MessageFileError(cannot: "read", path) }
+        return count > 0
+    }
+}
+
+/// Adds ``SavedMessage`` lines to a file of mode 0600. Used by one thread at a time.
+package final class MessageFileWriter: @unchecked Sendable {
+    /// The file that it appends to.
+    package let path: String
+    private var descriptor: Int32
+    private let encoder = JSONEncoder()
+    /// The size of the whole lines, which are all on the disk.
+    private var size: off_t = 0
+    private var isNew = false
+
+    /// Creates the file. With `mayExist`, a file of saved messages is continued.
+    /// - Throws: If the file is another one, or if another save writes to it.
+    package init(path: String, mayExist: Bool) throws(MessageFileError) {
+        self.path = path
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        let existed = access(path, F_OK) == 0
+        descriptor = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC | (mayExist ? 0 : O_EXCL), 0o600)
+        guard descriptor >= 0 else {
+            throw errno == EEXIST ? MessageFileError("\(path) exists; name a new file") : .init(cannot: "write", path)
+        }
+        guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
+            throw MessageFileError("another save writes to \(path)")
+        }
+        isNew = !existed
+        if existed { try repair() }
+        // Without this, a loss of power could lose the name of the file.
+        let folder = open(URL(filePath: path).deletingLastPathComponent().path(percentEncoded: false), O_RDONLY)
+        defer { Foundation.close(folder) }
+        guard fchmod(descriptor, 0o600) == 0, fsync(folder) == 0 else { throw MessageFileError(cannot: "write", path) }
+    }
+
+    /// Creates a new file, and its directory with mode 0700 if that is missing.
+    package static func creating(_ path: String) throws(MessageFileError) -> MessageFileWriter {
+        FileManager.default.createPrivateDirectory(
+            URL(filePath: path).deletingLastPathComponent().path(percentEncoded: false))
+        return try MessageFileWriter(path: path, mayExist: false)
+    }
+
+    deinit { close() }
+
+    /// Lets another save write to the file. A new file that has got no message is removed again.
+    package func close() {
+        if descriptor >= 0, isNew, size == 0 { unlink(path) }
+        Foundation.close(descriptor)
+        descriptor = -1
+    }
+
+    /// Checks a file that exists. A save that was killed may have left a part of a line, whose message has not left its
+    /// queue.
+    private func repair() throws(MessageFileError) {
+        let reader = try MessageFileReader(path: path)
+        size = lseek(descriptor, 0, SEEK_END)
+        var (start, last) = (size, Data())
+        while start > 0, !last.contains(10) {
+            let count = Int(min(start, off_t(max(4_096, last.count))))
+            var bytes = [UInt8](repeating: 0, count: count)
+            start -= off_t(count)
+            guard pread(descriptor, &bytes, count, start) == count else { throw MessageFileError(cannot: "read", path) }
+            last = bytes + last
+        }
+        let rest = Data(last.split(separator: 10, omittingEmptySubsequences: false).last ?? Data())
+        let isCut =
+            rest.starts(with: #"{"body"#.utf8.prefix(rest.count))
+            && (try? JSONSerialization.jsonObject(with: rest)) == nil
+        if !isCut || rest.count < size {
+            do { _ = try reader.next() } catch { throw MessageFileError("\(path) has other contents; name a new file") }
+        }
+        if rest.isEmpty { return }
+        guard isCut else { return try write(Data([10])) }
+        size -= off_t(rest.count)
+        guard ftruncate(descriptor, size) == 0 else { throw MessageFileError(cannot: "write", path) }
+    }
+
+    /// Returns once the messages are on the disk.
+    /// - Throws: If they are not, or if the file was removed, replaced or shortened. It then ends with the lines from before.
+    package func append(_ messages: [SavedMessage]) throws(MessageFileError) {
+        var lines = Data()
+        for message in messages {
+            do { lines += try message.line(encoder) } catch {
+                throw MessageFileError("a message has properties that cannot be read")
+            }
+            lines.append(10)
+        }
+        try write(lines)
+    }
+
+    private func write(_ bytes: Data) throws(MessageFileError) {
+        var done = 0
+        while done < bytes.count {
+            let count = bytes.withUnsafeBytes {
+                Foundation.write(descriptor, $0.baseAddress.map { $0 + done }, $0.count - done)
+            }
+            guard count > 0 else { break }
+            done += count
+        }
+        guard done == bytes.count, fsync(descriptor) == 0 else {
+            let failure = MessageFileError(cannot: "write", path)
+            // If this fails too, the next save removes the part of a line.
+            _ = ftruncate(descriptor, size)
+            throw failure
+        }
+        try check(size: size + off_t(done))
+        size += off_t(done)
+    }
+
+    /// Writing to a file that was removed succeeds, and its contents vanish when it is closed.
+    private func check(size expected: off_t) throws(MessageFileError) {
+        var (opened, named) = (stat(), stat())
+        guard fstat(descriptor, &opened) == 0 else { throw MessageFileError(cannot: "write", path) }
+        isNew = false
+        guard opened.st_size == expected else {
+            throw MessageFileError("another program changed \(path), so the messages saved so far may be lost")
+        }
+        if stat(path, &named) == 0, (named.st_dev, named.st_ino) == (opened.st_dev, opened.st_ino) { return }
+        _ = ftruncate(descriptor, size)
+        guard opened.st_nlink == 0, size > 0 else {
+            throw MessageFileError("\(path) was moved or removed during the save")
+        }
+        let rescue = path + ".rescued"
+        do throws(MessageFileError) { try copy(to: MessageFileWriter(path: rescue, mayExist: false)) } catch {
+            throw MessageFileError(
+                "\(path) was removed during the save, and the messages saved so far are lost (\(error))")
+        }
+        throw MessageFileError("\(path) was removed during the save; the messages saved so far are now in \(rescue)")
+    }
+
+    private func copy(to other: MessageFileWriter) throws(MessageFileError) {
+        while other.size < size {
+            var bytes = [UInt8](repeating: 0, count: Int(min(size - other.size, 16 << 20)))
+            guard pread(descriptor, &bytes, bytes.count, other.size) == bytes.count else {
+                throw MessageFileError(cannot: "read", path)
+            }
+            try other.write(Data(bytes))
+        }
+    }
+
+    /// Closes the file, and keeps only the messages at these positions, which count from 0. Without any, the file is removed.
+    package func close(keeping positions: Set<Int>) throws(MessageFileError) {
+        close()
+        guard !positions.isEmpty else {
+            guard unlink(path) == 0 || errno == ENOENT else { throw MessageFileError(cannot: "remove", path) }
+            return
+        }
+        let (reader, rest) = (
+            try MessageFileReader(path: path), try MessageFileWriter(path: path + ".new", mayExist: false)
+        )
+        defer { unlink(rest.path) }
+        var batch = Data()
+        while let (text, _) = try reader.nextLine() {
+            if positions.contains(reader.line - 1) { batch += text + [10] }
+            if batch.count > 16 << 20 { try rest.write(exchange(&batch, with: Data())) }
+        }
+        try rest.write(batch)
+        guard rename(rest.path, path) == 0 else { throw MessageFileError(cannot: "write", path) }
+    }
+}
+
+extension FileManager {
+    /// If this fails, so does the opening of a file in the directory, and that says why.
+    package func createPrivateDirectory(_ path: String) {
+        try? createDirectory(atPath: path, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+    }
+}

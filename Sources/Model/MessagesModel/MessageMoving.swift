@@ -1,0 +1,220 @@
+package import WarrenManagementModel
+
+/// An order to move or copy messages, and where to.
+package struct MoveOrder: Hashable, Sendable {
+    /// Where the messages are taken from.
+    package enum Source: Hashable, Sendable {
+        /// The queue ``MoveOrder/from``.
+        case queue
+        /// These messages, which were read before. They leave their queue only if the mover is the one that holds them.
+        case listed([ReadMessage])
+        /// A file of saved messages, which stays as it is.
+        case file(RestoreFile)
+    }
+
+    /// Where messages go.
+    package enum Target: Hashable, Sendable {
+        /// This queue and no other; see ``MoveRouter``.
+        case queue(String)
+        /// This exchange, each message with the routing key that it has.
+        case exchange(String)
+        /// The queue in which each message failed; see ``ReadMessage/failure``.
+        case origin
+        /// The end of the file with this path. A message counts as confirmed once the file is synced.
+        case file(String)
+        /// The messages are deleted; with ``MoveOrder/keeps`` they are only looked at.
+        case nowhere
+    }
+
+    /// The queue that they are taken from, or were once. The target is in its vhost.
+    package var from: QueueID
+    /// Where they are now.
+    package var source: Source
+    /// Where they go.
+    package var target: Target
+    /// Most messages to move; ``all`` moves until the queue is empty.
+    package var count: Int
+    /// Whether to copy the messages instead of moving them.
+    package var keeps: Bool
+    /// Which messages to move; the others stay. An empty selection moves all.
+    package var selection: MessageSelection
+    /// A new body for each message; nil keeps the old ones.
+    package var body: [UInt8]?
+    /// The directory for a copy of the messages that the broker could drop because of this order; nil to keep no copy.
+    package var safetyCopies: String?
+    /// Whether messages that show they were published over another protocol go even if the plan did not foresee them.
+    package var allowsConversion = false
+    /// For held messages: how many more are then taken from their queue, with the same target and selection.
+    package var remainder = 0
+
+    /// An order; without a selection it moves every message.
+    package init(
+        from: QueueID, source: Source = .queue, to target: Target, count: Int = all, keeps: Bool = false,
+        selection: MessageSelection = MessageSelection(), body: [UInt8]? = nil
+    ) {
+        (self.from, self.source, self.target, self.count) = (from, source, target, count)
+        (self.keeps, self.selection, self.body) = (keeps, selection, body)
+    }
+
+    /// An order to hold the first messages of a queue, and to put them back later.
+    package static func look(at queue: QueueID, count: Int, safetyCopies: String? = nil) -> MoveOrder {
+        var order = MoveOrder(from: queue, to: .nowhere, count: count, keeps: true)
+        order.safetyCopies = safetyCopies
+        return order
+    }
+
+    /// Sending back moves `x-death` and its siblings into a table with this name. Otherwise a broker would see a
+    /// dead-letter cycle, or an application would find its retries used up.
+    package static let previousDeathsHeader = "x-previous-deaths"
+
+    /// No limit: a move takes the messages that are ready when it begins.
+    package static let all = Int(Int32.max)
+
+    /// Most messages that are published but not yet acknowledged in their queue. If the moving process is killed, up to
+    /// this many may exist at both places.
+    package static let window = 1_000
+
+    /// Whether some messages are held unacknowledged and requeued at the end, which changes their order.
+    package var holdsMessages: Bool { source == .queue && (keeps || !selection.isEmpty) }
+
+    /// The messages of a ``Source/listed(_:)``; empty for any other source.
+    package var listed: [ReadMessage] { if case .listed(let messages) = source { messages } else { [] } }
+
+    /// This order for messages of its queue that are held, while `waiting` more were left unread.
+    package func listing(_ held: [ReadMessage], waiting: Int) -> MoveOrder {
+        var order = self
+        let chosen = Array(held.filter(selection.matches).prefix(count))
+        (order.source, order.remainder) = (.listed(chosen), keeps ? 0 : min(waiting, count - chosen.count))
+        order.count = chosen.count + order.remainder
+        return order
+    }
+
+    /// The order that reads the messages for ``listing(_:waiting:)``.
+    package var look: MoveOrder {
+        let most = HoldStatus.maxMessages
+        return .look(at: from, count: selection.isEmpty ? min(count, most) : most, safetyCopies: safetyCopies)
+    }
+
+    /// Whether it only reads messages and puts them back.
+    package var isLook: Bool { target == .nowhere && keeps }
+
+    /// Whether the messages are in the queue ``from``, as opposed to a file, a stream or a tail.
+    var takesFromQueue: Bool { source == .queue || remainder > 0 || listed.first?.tag != nil }
+
+    /// Whether the messages come from a file.
+    package var isRestore: Bool { if case .file = source { true } else { false } }
+
+    /// Whether the messages are published to a broker.
+    package var publishes: Bool {
+        switch target {
+        case .queue, .exchange, .origin: true
+        case .file, .nowhere: false
+        }
+    }
+}
+
+/// A file of saved messages, and where in it a restore begins.
+package struct RestoreFile: Hashable, Sendable {
+    package var path: String
+    /// The first line to restore, from 1; nil goes on where the same restore has stopped, or else begins at line 1.
+    package var firstLine: Int?
+    /// The folder in which a restore notes how far it has come.
+    package var notes: String
+    /// The restore stops at a message that was saved from another virtual host; nil takes any.
+    package var savedVhost: String?
+    /// The restore stops at a message that was saved from another queue; nil takes any.
+    package var savedQueue: String?
+
+    /// A restore of the whole file, or of its rest.
+    package init(
+        path: String, firstLine: Int? = nil, notes: String, savedVhost: String? = nil, savedQueue: String? = nil
+    ) {
+        (self.path, self.firstLine, self.notes) = (path, firstLine, notes)
+        (self.savedVhost, self.savedQueue) = (savedVhost, savedQueue)
+    }
+}
+
+/// Messages that the broker could drop because of an order, and that are not known to have survived.
+package struct MessagesAtRisk: Hashable, Sendable {
+    /// May be 0 if there is only a ``problem`` to report.
+    package var count: Int
+    /// The safety copy that has them; nil if none was kept.
+    package var path: String?
+    /// Whether some were put back into their queue, and may be gone already. The others wait at the target.
+    package var wereReturned: Bool
+    /// Why the copy could not be written, or not be cleared of the messages that have survived.
+    package var problem: String?
+
+    /// Without a ``problem``.
+    package init(count: Int, path: String?, wereReturned: Bool) {
+        (self.count, self.path, self.wereReturned) = (count, path, wereReturned)
+    }
+
+    /// For the result of an order.
+    package var clause: String {
+        let fate = wereReturned ? "may have been dropped" : "may still be dropped at the target"
+        let copy = path.map { ": there is a copy in \($0)" } ?? (problem == nil ? ", and no copy was kept" : "")
+        let parts = [
+            count > 0 ? "\(count.grouped) \(fate)\(copy)" : nil, problem.map { "the safety copy failed: \($0)" },
+        ]
+        return parts.compactMap { $0 }.joined(separator: "; ")
+    }
+}
+
+/// How far a move has come, or how it ended.
+package struct MoveTally: Hashable, Sendable {
+    /// Messages that the broker has confirmed at their new place, and that are gone from the old one unless kept.
+    package var moved = 0
+    /// Messages looked at so far.
+    package var seen = 0
+    /// Messages that were looked at and stay.
+    package var staying: [StayReason: Int] = [:]
+    /// How many messages were sent back to each queue; empty for any other target, and if some were not confirmed.
+    package var destinations: [ExactName: Int] = [:]
+    /// Messages that may be at both places, because a connection ended before the broker had answered or stored that.
+    package var unsure = 0
+    /// One entry for each safety copy, and for those without one.
+    package var atRisk: [MessagesAtRisk] = []
+    /// Whether a shovel of the broker moves the messages: its count is seconds old.
+    package var isEstimate = false
+    /// Messages that were not looked at, because no more may be held.
+    package var beyondLimit = 0
+    /// The other consumers that the queue had when the move began.
+    package var consumers = 0
+    /// The ``ReadMessage/tag`` of each listed message that has left its queue.
+    package var gone: Set<UInt64> = []
+    /// The line at which a restore began.
+    package var firstLine: Int?
+    /// The line at which a restore must go on; nil at the end of its file, and at a line that ``problem`` names.
+    package var nextLine: Int?
+    /// Why the move waits; nil while it does not.
+    package var waitsFor: String?
+    /// Why the move ended too early; nil if nothing went wrong.
+    package var problem: String?
+
+    /// Nothing so far.
+    package init() {}
+
+    /// This tally and that of a move that went on where this one ended.
+    package func followed(by next: MoveTally) -> MoveTally {
+        var sum = next
+        (sum.moved, sum.seen, sum.unsure) = (moved + next.moved, seen + next.seen, unsure + next.unsure)
+        sum.staying.merge(staying, uniquingKeysWith: +)
+        sum.destinations.merge(destinations, uniquingKeysWith: +)
+        (sum.atRisk, sum.gone) = (atRisk + next.atRisk, gone.union(next.gone))
+        return sum
+    }
+}
+
+/// Moves messages from queue to queue with their properties, headers and bodies.
+package protocol MessageMoving: Sendable {
+    /// Moves the messages that are ready, until the ordered count is reached or the task is cancelled. No message is
+    /// lost, however the move ends, unless ``MoveTally/atRisk`` says so. `report` is called with the progress now and then.
+    ///
+    /// A move never deletes its source, and stops before a queue at its target is over a limit. It learns of both from
+    /// `endpoint` (``MovePlan``).
+    /// - Throws: If the move could not begin.
+    func move(
+        _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
+    ) async throws(EndpointError) -> MoveTally
+}

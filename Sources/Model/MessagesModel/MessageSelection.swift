@@ -1,0 +1,116 @@
+import WarrenAMQP
+
+/// Selects the messages for which every condition holds: the filter of the browser, of a move and of the command line.
+///
+/// ```text
+/// reason=expired age>2h error="card declined" timeout !key=heartbeat
+/// ```
+package struct MessageSelection: Hashable, Sendable {
+    private enum Condition: Hashable, Sendable {
+        /// ``ReadMessage/value(named:)`` is this text.
+        case value(String, String)
+        /// Seconds, by ``ReadMessage/since``. A message without a time meets neither.
+        case olderThan(Int), youngerThan(Int)
+        /// The routing key, a text header or the body contains these bytes. The case of ASCII letters is ignored.
+        case text([UInt8])
+        indirect case not(Condition)
+    }
+
+    /// Why a text is not a valid selection.
+    package struct Problem: Error, Hashable, Sendable {
+        /// One sentence.
+        package let text: String
+    }
+
+    /// The reasons for which brokers dead-letter messages (RabbitMQ, "Dead Letter Exchanges"), and that of a message
+    /// which a framework has moved to an error queue.
+    package static let reasons = ["rejected", "expired", "maxlen", "delivery_limit", MessageFailure.frameworkReason]
+
+    /// The conditions in brief, for a form and for the command line.
+    package static let hint =
+        "Words that must all hold: reason=expired, origin=QUEUE, key=order.eu, age>2h, a header or property such as "
+        + "error=\"card declined\", or any text. !word excludes."
+
+    /// The selection as it was written.
+    package private(set) var text = ""
+    private var conditions: [Condition] = []
+
+    /// Whether every message is selected.
+    package var isEmpty: Bool { conditions.isEmpty }
+
+    /// Selects every message.
+    package init() {}
+
+    /// Reads conditions that are separated by spaces. Double quotes keep spaces in a condition.
+    /// - Throws: The problem of the first invalid one.
+    package init(parsing text: String) throws(Problem) {
+        var (words, isQuoted) = ([""], false)
+        for character in text {
+            if character == "\"" { isQuoted.toggle() }
+            if character == " ", !isQuoted { words.append("") } else { words[words.count - 1].append(character) }
+        }
+        if isQuoted { throw Problem(text: "a quote is not closed") }
+        words.removeAll(where: \.isEmpty)
+        self.text = words.joined(separator: " ")
+        for word in words { conditions.append(try Self.condition(word[...])) }
+    }
+
+    private static func condition(_ word: Substring) throws(Problem) -> Condition {
+        func unquoted(_ text: Substring) -> String {
+            String(text.count > 1 && text.first == "\"" && text.last == "\"" ? text.dropFirst().dropLast() : text)
+        }
+        if word.count > 1, word.first == "!", word.dropFirst().first != "!" {
+            return .not(try condition(word.dropFirst()))
+        }
+        if word.hasPrefix("age>") { return .olderThan(try seconds(word.dropFirst(4))) }
+        if word.hasPrefix("age<") { return .youngerThan(try seconds(word.dropFirst(4))) }
+        guard word.first != "\"", let sign = word.firstIndex(of: "=") else {
+            return .text(unquoted(word).utf8.map(lowercased))
+        }
+        let (name, value) = (String(word[..<sign]), unquoted(word[sign...].dropFirst()))
+        if name.isEmpty { throw Problem(text: "'\(word)' names no header before the =") }
+        if name == "reason", !reasons.contains(value) {
+            throw Problem(text: "a reason is one of \(reasons.joined(separator: ", "))")
+        }
+        return .value(name, value)
+    }
+
+    private static func seconds(_ text: Substring) throws(Problem) -> Int {
+        let units: [Character: Int] = ["s": 1, "m": 60, "h": 3600, "d": 86_400]
+        guard let unit = text.last.flatMap({ units[$0] }), let number = UInt32(text.dropLast()) else {
+            throw Problem(text: "an age is a number with s, m, h or d, such as age>2h")
+        }
+        return Int(number) * unit
+    }
+
+    /// Whether all conditions hold. An age counts up to the time at which the message was read.
+    package func matches(_ message: ReadMessage) -> Bool { conditions.allSatisfy { Self.holds($0, message) } }
+
+    private static func holds(_ condition: Condition, _ message: ReadMessage) -> Bool {
+        var age: Int? { message.since.map { message.receivedAt / 1_000 - $0 } }
+        switch condition {
+        case .not(let condition): return !holds(condition, message)
+        case .value(let name, let value): return message.value(named: name) == value
+        case .olderThan(let seconds): return age.map { $0 > seconds } == true
+        case .youngerThan(let seconds): return age.map { $0 < seconds } == true
+        case .text(let text):
+            return contains(text, in: UnpackedBody(message)?.bytes ?? message.body)
+                || contains(text, in: message.key)
+                || (message.properties.headers?.pairs ?? []).contains { pair in
+                    if case .bytes(let bytes) = pair.value { contains(text, in: bytes) } else { false }
+                }
+        }
+    }
+
+    private static func lowercased(_ byte: UInt8) -> UInt8 { byte &- 65 < 26 ? byte + 32 : byte }
+
+    /// Searches bytes, because a body need not be text.
+    private static func contains(_ wanted: [UInt8], in bytes: [UInt8]) -> Bool {
+        var (start, matched) = (0, 0)
+        while matched < wanted.count, start + wanted.count <= bytes.count {
+            (start, matched) =
+                lowercased(bytes[start + matched]) == wanted[matched] ? (start, matched + 1) : (start + 1, 0)
+        }
+        return matched == wanted.count
+    }
+}

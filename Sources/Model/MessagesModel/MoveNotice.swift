@@ -1,0 +1,229 @@
+package import WarrenManagementModel
+import WarrenTopology
+
+/// What the user is told before an order is carried out, in whole sentences.
+package struct MoveNotice: Hashable, Sendable {
+    /// Where listed messages are sent back to, the largest count first: "7 to billing".
+    package private(set) var destinations: [String] = []
+    /// What may be lost, delayed, changed or duplicated. An order on safe queues has none.
+    package private(set) var warnings: [String] = []
+    /// What happens in any case.
+    package private(set) var details: [String] = []
+    /// Whether the broker may drop messages of which no copy is kept.
+    package private(set) var risksLoss = false
+    /// Whether a warning is about messages that a safety copy protects.
+    package private(set) var foreseesCopy = false
+    /// Whether a warning says that the target may drop messages.
+    private(set) var warnsOfTarget = false
+
+    /// Makes all sentences at once. It asks the broker nothing.
+    package init(_ plan: MovePlan) {
+        let order = plan.order
+        warnings = plan.restoreWarnings
+        if plan.restoresWithoutDeadLetterRoute { warnings.append(Self.withoutDeadLetterRoute("Some messages")) }
+        if let source = plan.source, order.source == .queue || order.remainder > 0 { describe(source, order) }
+        if order.publishes {
+            if !order.listed.isEmpty { describeListed(plan) }
+            if order.listed.isEmpty || order.remainder > 0 { describeUnread(plan) }
+        }
+        warnings += OtherProtocol.allCases.filter(plan.protocols.contains).map(\.warning)
+        if order.target == .origin {
+            details.append("x-death moves to \(MoveOrder.previousDeathsHeader), so retry counters start again.")
+        }
+        guard foreseesCopy else { return }
+        risksLoss = order.safetyCopies == nil
+        warnings.append(
+            order.safetyCopies.map { "A message that could be dropped is first saved to a copy in \($0)." }
+                ?? "No copy is kept, so a message that is dropped is lost.")
+    }
+
+    /// All sentences, the most important first.
+    package var lines: [String] { destinations + warnings + details }
+
+    // MARK: The source
+
+    private mutating func describe(_ source: QueueBehaviour, _ order: MoveOrder) {
+        let since = order.holdsMessages ? 0 : nil
+        let losses = source.losses(returning: QueueBehaviour.Message(), heldSince: since)
+        foreseesCopy = !losses.isEmpty
+        for hazard in source.hazards(heldSince: since) {
+            let fate =
+                !losses.contains(hazard)
+                ? "dead-lettered" : source.hasDeadLetterExchange ? "dead-lettered or dropped" : "dropped"
+            let sentence = hazard.sentence(whenHeldBy: source.queue.name, fate: fate)
+            warnings.append(order.holdsMessages || !hazard.deadLetters ? sentence : Self.onFailure + sentence)
+        }
+        guard order.holdsMessages else { return }
+        if let delay = source.retryDelay {
+            warnings.append(
+                "This queue delays retries: no consumer gets a message for up to \(delay.asDuration) after it is put back."
+            )
+        }
+        let place = source.queue.type == "quorum" ? "their order may change" : "keep their place"
+        details.append("Messages that are put back are marked as redelivered, and \(place).")
+    }
+
+    private static let onFailure = "If this stops early, messages are put back. "
+
+    // MARK: The target
+
+    private mutating func warn(of losses: some Sequence<(queue: String, hazard: Hazard)>, _ order: MoveOrder) {
+        var found: [(hazard: Hazard, queues: Set<ExactName>)] = []
+        for (queue, hazard) in losses {
+            if let known = found.firstIndex(where: { $0.hazard == hazard }) {
+                found[known].queues.insert(queue.exact)
+            } else {
+                found.append((hazard, [queue.exact]))
+            }
+        }
+        for (hazard, queues) in found {
+            let more = queues.count > 1 ? " The same goes for \((queues.count - 1).counting("other queue"))." : ""
+            warnings.append(hazard.sentence(whenAddedTo: queues.min()?.wrappedValue ?? "") + more)
+            warnsOfTarget = true
+            if !order.keeps, !order.isRestore { foreseesCopy = true }
+        }
+    }
+
+    private static func withoutDeadLetterRoute(_ subject: String) -> String {
+        "\(subject) will get the name of the queue as the routing key. The queue's dead-letter exchange has no route for "
+            + "that key, so a rejection would drop such a message."
+    }
+
+    private mutating func describeListed(_ plan: MovePlan) {
+        var router = MoveRouter(plan)
+        var (counts, staying): ([ExactName: Int], [StayReason: Int]) = ([:], [:])
+        var (newExchange, newKey, redirected, dropped) = (0, 0, 0, 0)
+        var losses: [(queue: String, hazard: Hazard)] = []
+        for message in plan.order.listed {
+            switch router.decide(message) {
+            case .stays(let reason): staying[reason, default: 0] += 1
+            case .goes(let placement):
+                let name = placement.queues.first?.queue.name ?? ""
+                counts[name.exact, default: 0] += 1
+                if placement.change == .exchange { newExchange += 1 }
+                if placement.change == .key { newKey += 1 }
+                if placement.deadLetters == .dropped {
+                    dropped += 1
+                } else if placement.deadLetters != .none {
+                    redirected += 1
+                }
+                let subject = placement.queues.count == 1 ? name : "a queue at the target"
+                losses += plan.losses(of: message, at: placement).map { (subject, $0) }
+            }
+        }
+        warn(of: losses, plan.order)
+        if dropped > 0 { warnings.append(Self.withoutDeadLetterRoute(dropped.counting("message"))) }
+        if plan.order.target == .origin { destinations = Self.destinations(counts) }
+        warnings += StayReason.allCases.compactMap { reason in staying[reason].map { reason.clause(count: $0) + "." } }
+        if redirected > 0 {
+            warnings.append(
+                "\(redirected.counting("message")) cannot keep the same routing keys, and will go to other queues than "
+                    + "before if dead-lettered.")
+        }
+        if newKey > 0 {
+            details.append("The routing key of \(newKey.counting("message")) changes to the name of the queue.")
+        }
+        if newExchange > 0 {
+            details.append(
+                "The exchange of \(newExchange.counting("message")) changes to the default exchange, so that no other "
+                    + "queue gets a copy. The routing key stays the same.")
+        }
+    }
+
+    private mutating func describeUnread(_ plan: MovePlan) {
+        let order = plan.order
+        if order.remainder > 0 {
+            destinations.append("and up to \(order.remainder.grouped) more, not read yet, each to its own origin")
+            let care = order.safetyCopies.map { "are first saved to a copy in \($0)" } ?? "stay"
+            details.append("Unread messages that their origin could drop \(care).")
+        }
+        if case .exchange(let exchange) = order.target, let topology = plan.target {
+            let queues = topology.route(from: exchange, keys: nil).queues.lazy
+                .filter { !$0.wrappedValue.hasPrefix(TailOrder.queuePrefix) }.compactMap(topology.behaviour(of:))
+            warn(of: queues.flatMap { queue in queue.losses().map { (queue.queue.name, $0) } }.prefix(3), order)
+            return details.append("Each message keeps its routing key. A message that reaches no queue stays.")
+        }
+        if let queue = plan.targetQueue {
+            warn(of: queue.losses().map { (queue.queue.name, $0) }, order)
+            if plan.target?.nameMayRedirectDeadLetters(of: queue) == true {
+                warnings.append(
+                    "\(queue.queue.name) dead-letters by routing key. A message that cannot keep its key will go to "
+                        + "other queues than before if it is dead-lettered.")
+            }
+        }
+        details.append(
+            "Each message keeps its routing key, unless the key names another queue. Its exchange changes to the "
+                + "default exchange if its own would reach other queues.")
+    }
+
+    /// "7 to billing", the largest count first.
+    package static func destinations(_ counts: [ExactName: Int]) -> [String] {
+        counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map {
+            "\($0.value.grouped) to \($0.key.wrappedValue)"
+        }
+    }
+}
+
+extension StayReason {
+    /// "3 stay: no queue takes them at the target".
+    package func clause(count: Int) -> String {
+        let (them, their) = count == 1 ? ("it", "its") : ("them", "their")
+        let stay = "\(count.grouped) \(count == 1 ? "stays" : "stay"): "
+        return switch self {
+        case .unselected: "\(count.grouped) left out by the filter"
+        case .foreignUser: stay + "\(their) user-id is another user's"
+        case .unroutable: stay + "no queue takes \(them) at the target"
+        case .noOrigin: stay + "\(their) headers do not name exactly one other queue that exists"
+        case .deadLetterRoute: stay + "\(their) routing key would change, and a rejection would then drop \(them)"
+        case .unannouncedRisk:
+            stay
+                + "the target could drop \(them) and no copy is kept; the message browser says why, and can move \(them)"
+        case .otherProtocol:
+            stay + "AMQP 1.0 or MQTT fields would be lost; use the message browser, or --allow-conversion"
+        }
+    }
+}
+
+extension Hazard {
+    /// `fate` is what becomes of the message, such as "dropped".
+    fileprivate func sentence(whenHeldBy queue: String, fate: String) -> String {
+        switch self {
+        case .deliveryLimit(let limit, let counting):
+            let cause =
+                switch counting {
+                case .lostConnections: "A lost connection counts as a failed delivery."
+                case .everyReturn: "Putting a message back counts as a failed delivery."
+                case .negativeLimit: "RabbitMQ 3 takes a negative delivery limit as 0, and every return counts."
+                case .olderMember(let node, let release?):
+                    "Putting a message back counts as a failed delivery, because \(node) runs RabbitMQ \(release)."
+                case .olderMember(let node, nil):
+                    "Putting a message back may count as a failed delivery, because the release of \(node) is not known."
+                }
+            let which =
+                limit == 0
+                ? "With a delivery limit of 0, every message"
+                : "A message that has reached the delivery limit of \(limit.grouped)"
+            return "\(cause) \(which) is then \(fate)."
+        case .expiry(let ttl, _):
+            return "Held messages can expire: one that is older than the TTL of \(ttl.asDuration) when it is put back "
+                + "is \(fate)."
+        case .overflow:
+            return "If the queue reaches its length limit meanwhile, messages are \(fate) when these are put back."
+        case .deletion:
+            return "If its last consumer leaves, the broker deletes this queue with the held messages."
+        case .unknownSetting, .unknownRelease: return sentence(whenAddedTo: queue)
+        }
+    }
+
+    fileprivate func sentence(whenAddedTo queue: String) -> String {
+        switch self {
+        case .expiry(let ttl, _): "In \(queue), a message expires after \(ttl.asDuration) and may then be dropped."
+        case .deletion(0): "The broker deletes \(queue) with its messages when its last client leaves."
+        case .deletion(let time):
+            "The broker deletes \(queue) with its messages if it is unused for \(time.asDuration)."
+        case .unknownSetting(let name): "Warren does not know the setting \(name) of \(queue); it may drop messages."
+        case .unknownRelease(let name): "Warren has not been tested with \(name); it may drop messages."
+        case .deliveryLimit, .overflow: "\(queue) may drop messages."
+        }
+    }
+}

@@ -1,0 +1,194 @@
+import WarrenAMQP
+package import WarrenManagementModel
+package import WarrenTopology
+
+/// What an order will do to its messages, by the broker's state just before it. The dialog and the mover use the same plan.
+package struct MovePlan: Sendable {
+    /// What the user has asked for.
+    package let order: MoveOrder
+    /// The queue that delivers the messages during the move; nil if they come from a list or a file.
+    package private(set) var source: QueueBehaviour?
+    /// The virtual host that the messages are published to; nil if they are not published.
+    private(set) var target: VhostTopology?
+    /// Whether the target is in another virtual host or on another broker.
+    package private(set) var isAway = false
+    /// The other protocols that the source's clients use, or that listed messages show.
+    private(set) var protocols: Set<OtherProtocol> = []
+    /// Whether the source keeps a message that it has delivered for the first time, and gets back after a failure.
+    private var survivesFirstReturn = true
+    /// What is known of the file of a restore.
+    private(set) var restoreWarnings: [String] = []
+    /// Whether one of the first messages of that file can keep neither its routing key nor its dead-letter route.
+    private(set) var restoresWithoutDeadLetterRoute = false
+    /// Whether a message that the target could drop must stay, because there is neither a copy nor a warning.
+    private(set) var avoidsRisks = false
+
+    /// So many messages of a file are looked at before its restore.
+    private static let sampledLines = 200
+
+    /// Reads the source and the target of an order. `other` is the target's broker and vhost, if these are not the source's.
+    ///
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the order cannot be carried out, or the endpoint cannot tell.
+    package static func read(
+        _ order: MoveOrder, at endpoint: any Inspecting, to other: (endpoint: any Inspecting, vhost: String)? = nil
+    ) async throws(EndpointError) -> MovePlan {
+        let what = order.isLook ? "the reading" : "the move"
+        do throws(EndpointError) {
+            return try await MovePlan(order, at: endpoint, to: other)
+        } catch {
+            throw error == .cancelled ? error : .notBegun(what, reason: error.reason)
+        }
+    }
+
+    private init(
+        _ order: MoveOrder, at endpoint: any Inspecting, to other: (endpoint: any Inspecting, vhost: String)?
+    ) async throws(EndpointError) {
+        (self.order, isAway) = (order, other != nil)
+        if order.publishes {
+            target = try await .read(other?.vhost ?? order.from.vhost, at: other?.endpoint ?? endpoint)
+            try checkTarget()
+        }
+        if case .file(let file) = order.source {
+            restoreWarnings = RestoreNotes.warnings(about: file, order, on: endpoint.address)
+            var router = MoveRouter(self)
+            restoresWithoutDeadLetterRoute =
+                targetQueue?.hasDeadLetterExchange == true
+                && file.firstMessages(Self.sampledLines).contains {
+                    if case .stays(.deadLetterRoute) = router.decide($0) { true } else { false }
+                }
+            return
+        }
+        let known = isAway ? nil : target
+        (source, protocols) = try await concurrently { () throws(EndpointError) -> QueueBehaviour? in
+            guard order.takesFromQueue else { return nil }
+            if let problem = order.from.name.amqpProblem { throw .notBegun("", reason: problem) }
+            return try await .read(order.from, at: endpoint, in: known)
+        } and: { () throws(EndpointError) -> Set<OtherProtocol> in
+            guard order.target != .nowhere else { return [] }
+            let isTail = order.listed.first.map { $0.tag == nil && $0.offset == nil } ?? false
+            return try await OtherProtocol.ofClients(
+                feeding: [order.from.name], in: order.from.vhost, areQueues: !isTail, at: endpoint, known: known
+            )
+            .union(order.listed.compactMap(OtherProtocol.init(of:)))
+        }
+        if source?.queue.type == "stream" { throw .notBegun("", reason: "\(order.from.name) is a stream") }
+        var undelivered = QueueBehaviour.Message()
+        undelivered.deliveryCount = 0
+        survivesFirstReturn = source?.hazards(returning: undelivered, heldSince: nil).isEmpty != false
+        avoidsRisks = order.publishes && order.safetyCopies == nil && !MoveNotice(self).warnsOfTarget
+    }
+
+    private func checkTarget() throws(EndpointError) {
+        guard let target else { return }
+        if case .exchange(let name) = order.target, !name.isEmpty, target.exchange(name) == nil {
+            throw .notFound("exchange '\(name)' in vhost '\(target.vhost)'")
+        }
+        guard case .queue(let name) = order.target else { return }
+        if let problem = name.amqpProblem { throw .notBegun("", reason: problem) }
+        guard let queue = targetQueue?.queue else { throw .notFound("queue '\(name)' in vhost '\(target.vhost)'") }
+        // The originals are gone after the move.
+        if queue.type == "stream" {
+            throw .notBegun("", reason: "\(name) is a stream and drops headers that are lists or tables")
+        }
+    }
+
+    /// The one queue that the order names as its target.
+    package var targetQueue: QueueBehaviour? {
+        if case .queue(let name) = order.target { target?.behaviour(of: name.exact) } else { nil }
+    }
+
+    /// The limit of a queue at the target, as far as the order can exceed it.
+    package func capacity(of queue: QueueBehaviour) -> QueueBehaviour.Capacity? {
+        guard var capacity = queue.capacity else { return nil }
+        // A message that comes back to its own queue takes the place of its original.
+        if !isAway, !order.isRestore, !order.keeps, queue.queue.id == order.from {
+            capacity.maxLength = nil
+            if order.body == nil { capacity.maxBytes = nil }
+        }
+        return capacity.maxLength != nil || capacity.maxBytes != nil || capacity.dropsAtOnce ? capacity : nil
+    }
+
+    /// Why a shovel of the broker must not carry out this order; nil if it may.
+    package var obstacleToShovel: String? {
+        if source?.isAutoDelete == true { return "a shovel would delete the auto-delete queue \(order.from.name)" }
+        guard let queue = targetQueue else { return nil }
+        if capacity(of: queue) != nil { return "a shovel would not stop at the limit of \(queue.queue.name)" }
+        if queue.deadLettersByKey {
+            return "a shovel would replace the routing key, by which \(queue.queue.name) routes its dead letters"
+        }
+        let needsCopy = order.safetyCopies != nil && MoveNotice(self).foreseesCopy
+        return needsCopy ? "a shovel cannot make the safety copy; switch it off to go on without one" : nil
+    }
+
+    // MARK: One message
+
+    /// Whether the properties of every message matter to this plan. Decoding them takes longer than moving the message.
+    package var readsAllProperties: Bool {
+        if !order.selection.isEmpty || order.target == .origin || order.holdsMessages { return true }
+        guard let target else { return false }
+        if case .exchange(let name) = order.target {
+            return target.route(from: name, keys: nil).queues.contains {
+                target.behaviour(of: $0)?.hasHazardsWhenAdded == true
+            }
+        }
+        return targetQueue?.hasHazardsWhenAdded == true
+    }
+
+    /// Otherwise only those messages must be decoded that have `expiration` or `CC`, or one of these texts in their properties.
+    package var notableTexts: [String] {
+        OtherProtocol.markers.map(\.text) + ["CC-moved"]
+            + (source?.deliveryLimit == nil ? [] : ["x-delivery-count", "x-acquired-count"])
+    }
+
+    /// How the source could lose a message that it has just delivered. With `isHeld` the message stays unacknowledged until
+    /// the end; otherwise it is put back only if the move fails.
+    package func losses(returning message: ReadMessage, isHeld: Bool) -> [Hazard] {
+        // The short way for most messages of a plain move.
+        if !isHeld, survivesFirstReturn, message.counts == (0, 0) { return [] }
+        return source?.losses(returning: message.facts, heldSince: isHeld ? message.receivedAt / 1_000 : nil) ?? []
+    }
+
+    /// How the target could lose a message that then exists nowhere else.
+    package func losses(adding message: ReadMessage, at placement: Placement) -> [Hazard] {
+        guard !order.keeps, !order.isRestore else { return [] }
+        return losses(of: message, at: placement)
+    }
+
+    func losses(of message: ReadMessage, at placement: Placement) -> [Hazard] {
+        guard placement.mayLose || message.properties.expiration != nil else { return [] }
+        var facts = message.facts
+        // Its own TTL would have ended it in the source too, and sooner, unless the source keeps its dead letter.
+        if facts.ttl != nil, source?.keepsDeadLetter(of: facts) != true { facts.ttl = nil }
+        facts.keys = placement.keys
+        if order.target == .origin { facts.deadLetteredBy = [] }
+        let losses = placement.queues.map { $0.losses(adding: facts) }
+        return losses.contains(where: \.isEmpty) ? [] : losses.flatMap { $0 }
+    }
+}
+
+extension ReadMessage {
+    /// Its routing key and the keys in its `CC` header, which an earlier move or save has renamed.
+    var keys: [RoutingKey] {
+        guard case .array(let more)? = properties.headers?["CC"] ?? properties.headers?["CC-moved"] else {
+            return [key]
+        }
+        return [key] + more.compactMap(\.bytes)
+    }
+
+    var counts: (delivery: Int, acquired: Int) {
+        func count(_ header: String) -> Int { properties.headers?[header]?.integer.map(Int.init) ?? 0 }
+        return (count("x-delivery-count"), count("x-acquired-count"))
+    }
+
+    var facts: QueueBehaviour.Message {
+        var facts = QueueBehaviour.Message(keys: keys)
+        let deaths = deaths
+        (facts.deliveryCount, facts.acquiredCount) = counts
+        facts.ttl = properties.expiration.flatMap(Int.init).map { max(0, $0) }
+        // A time in the future comes from a wrong clock, or is not the time of publishing.
+        let times = [properties.timestamp.flatMap { FieldValue.timestamp($0).seconds }, deaths.first?.time]
+        facts.arrivedAfter = times.compactMap { $0 }.filter { $0 <= receivedAt / 1_000 + 1 }.max()
+        facts.deadLetteredBy = deaths.prefix { $0.reason != "rejected" }.compactMap(\.queue?.exact)
+        return facts
+    }
+}

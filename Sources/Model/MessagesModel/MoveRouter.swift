@@ -1,0 +1,206 @@
+package import WarrenManagementModel
+package import WarrenTopology
+
+/// Why a message that a move has looked at stays where it is.
+package enum StayReason: CaseIterable, Sendable {
+    case unselected
+    /// Its `user-id` is another user's, which RabbitMQ refuses.
+    case foreignUser
+    /// No queue takes it at the target.
+    case unroutable
+    /// It names no origin, or not exactly one other queue that exists.
+    case noOrigin
+    /// It cannot keep its routing key, and with the new key its dead letter would be dropped.
+    case deadLetterRoute
+    /// The target could drop it, the user was not warned of that, and no copy is kept.
+    case unannouncedRisk
+    /// It was published over another protocol, and the user was not told which fields it would lose.
+    case otherProtocol
+}
+
+/// How one message is published, and where it arrives.
+package struct Placement: Sendable {
+    /// What its consumer or its dead-letter exchange will see differently.
+    package enum Change: Sendable {
+        case none
+        /// It arrives through the default exchange, with its own routing key.
+        case exchange
+        /// Its routing key becomes the queue's name.
+        case key
+    }
+
+    /// Empty for the default exchange.
+    package let exchange: String
+    /// The bytes of its routing key, which need not be UTF-8.
+    package let key: RoutingKey
+    /// The keys for the header `BCC` (RabbitMQ, "Sender-selected Distribution"): those that it had in `CC`, and perhaps
+    /// the name of its queue.
+    package var blindCopies: [RoutingKey] = []
+    /// The user is told of anything but `none`.
+    package var change = Change.none
+    /// Where its dead letter would go, compared with its old keys.
+    var deadLetters = VhostTopology.DeadLetterChange.none
+    /// The queues that it may reach, without those of tails; none for a file.
+    package private(set) var queues: [QueueBehaviour] = []
+    /// Those of them that can be full.
+    package private(set) var limits: [(queue: QueueInfo, capacity: QueueBehaviour.Capacity)] = []
+    /// Whether one of them may lose a message. If not, the properties of a message need not be looked at.
+    package private(set) var mayLose = false
+
+    var keys: [RoutingKey] { [key] + blindCopies }
+
+    fileprivate mutating func reach(_ queues: [QueueBehaviour], _ plan: MovePlan) {
+        self.queues = queues
+        limits = queues.compactMap { queue in plan.capacity(of: queue).map { (queue.queue, $0) } }
+        mayLose = queues.contains(where: \.hasHazardsWhenAdded)
+    }
+}
+
+/// Decides for each message of a move whether it goes, and how it is addressed.
+///
+/// A message that goes to a queue keeps its routing key and reaches only that queue. The first way that is safe is taken:
+///
+/// 1. Its original exchange, if that provably leads to nothing else.
+/// 2. The default exchange, with the queue's name in `BCC`. The key must not name another queue, and the extra key must
+///    not change where a dead letter goes.
+/// 3. The default exchange, with the queue's name as the key. The message stays if its dead letter would then be dropped,
+///    unless the user was warned of that.
+///
+/// Only an administrator can read permissions, and another user may not be allowed to write to the original exchange. For
+/// such a user the second way comes first.
+package struct MoveRouter: Sendable {
+    /// Whether a message is published, and how, or why not.
+    package enum Decision: Sendable {
+        case goes(Placement)
+        case stays(StayReason)
+    }
+
+    /// All that a decision depends on.
+    private struct Address: Hashable {
+        var origins: [MessageFailure.Origin] = []
+        /// Nil if it is not known.
+        var exchange: ExactName?
+        var keys: [RoutingKey]
+    }
+
+    private static let maxRemembered = 1_000
+
+    /// The order, and what was read of its source and its target.
+    package let plan: MovePlan
+    private var remembered: [Address: Decision] = [:]
+
+    /// One router serves one move, because it remembers its decisions.
+    package init(_ plan: MovePlan) { self.plan = plan }
+
+    /// Messages with the same address get the same route. Selection and risks are checked for each.
+    package mutating func decide(_ message: ReadMessage) -> Decision {
+        let decision = route(message)
+        guard plan.avoidsRisks, case .goes(let placement) = decision else { return decision }
+        return plan.losses(adding: message, at: placement).isEmpty ? decision : .stays(.unannouncedRisk)
+    }
+
+    private mutating func route(_ message: ReadMessage) -> Decision {
+        let order = plan.order
+        guard order.selection.matches(message) else { return .stays(.unselected) }
+        if order.target != .nowhere, !order.keeps, !order.isRestore, !order.allowsConversion,
+            let other = OtherProtocol(of: message), !plan.protocols.contains(other)
+        {
+            return .stays(.otherProtocol)
+        }
+        guard let topology = plan.target else { return .goes(Placement(exchange: message.exchange, key: message.key)) }
+        var address = Address(exchange: message.exchange.exact, keys: message.keys)
+        if order.target == .origin {
+            guard let failure = message.failure else { return .stays(.noOrigin) }
+            address = Address(origins: failure.origins, exchange: failure.exchange?.exact, keys: failure.keys)
+        }
+        if let known = remembered[address] { return known }
+        if remembered.count == Self.maxRemembered { remembered.removeAll() }
+        let decision: Decision =
+            if case .exchange(let name) = order.target {
+                place(message.key, into: name, topology)
+            } else if let queue = plan.targetQueue ?? origin(of: address, topology) {
+                place(address, in: queue, topology)
+            } else {
+                .stays(.noOrigin)
+            }
+        remembered[address] = decision
+        return decision
+    }
+
+    /// The queue of a tail drops its copies, so it does not count as a place.
+    private func isTail(_ queue: ExactName) -> Bool { queue.wrappedValue.hasPrefix(TailOrder.queuePrefix) }
+
+    private func place(_ key: RoutingKey, into exchange: String, _ topology: VhostTopology) -> Decision {
+        let route = topology.route(from: exchange, keys: [key])
+        // The broker returns a message that reaches no queue, but not one that reaches only a tail.
+        let needsProof = route.queues.contains(where: isTail)
+        guard needsProof ? !route.certainQueues.allSatisfy(isTail) : !route.queues.isEmpty || !route.isComplete else {
+            return .stays(.unroutable)
+        }
+        var placement = Placement(exchange: exchange, key: key)
+        placement.reach(route.queues.filter { !isTail($0) }.compactMap(topology.behaviour(of:)), plan)
+        return .goes(placement)
+    }
+
+    /// The one queue that all origins of a message name.
+    private func origin(of address: Address, _ topology: VhostTopology) -> QueueBehaviour? {
+        let names = Set(
+            address.origins.map { origin -> ExactName? in
+                switch origin {
+                case .queue(let name, let vhost): vhost == nil || vhost === topology.vhost ? name.exact : nil
+                case .routed: onlyQueue(reachedBy: address.exchange, address.keys, topology)
+                }
+            })
+        guard names.count == 1, let name = names.first ?? nil, name != plan.order.from.name.exact, !isTail(name),
+            let queue = topology.behaviour(of: name), queue.queue.type != "stream"
+        else { return nil }
+        return queue
+    }
+
+    private func onlyQueue(reachedBy exchange: ExactName?, _ keys: [RoutingKey], _ topology: VhostTopology)
+        -> ExactName?
+    {
+        // A binding key that is not UTF-8 cannot be read through the management API.
+        guard let exchange, !keys.isEmpty, keys.allSatisfy({ String(validating: $0, as: UTF8.self) != nil }) else {
+            return nil
+        }
+        let route = topology.route(from: exchange.wrappedValue, keys: keys)
+        let queues = route.queues.filter { !isTail($0) }
+        return route.isExact && queues.count == 1 ? queues[0] : nil
+    }
+
+    private func place(_ address: Address, in queue: QueueBehaviour, _ topology: VhostTopology) -> Decision {
+        let (name, byName) = (queue.queue.name.exact, Array(queue.queue.name.utf8))
+        func namesNoQueue(_ key: RoutingKey) -> Bool { topology.route(from: "", keys: [key]).queues.isEmpty }
+        let (key, more) = (address.keys.first, Array(address.keys.dropFirst()))
+        let viaDefault: Placement.Change = address.exchange ?? "" == "" ? .none : .exchange
+        var ways: [Placement] = []
+        if let key, namesNoQueue(key) {
+            ways.append(
+                Placement(exchange: "", key: key, blindCopies: more.filter(namesNoQueue) + [byName], change: viaDefault)
+            )
+        }
+        if let key, let exchange = address.exchange?.wrappedValue,
+            onlyQueue(reachedBy: address.exchange, address.keys, topology) == name,
+            topology.exchange(exchange)?.internal != true, exchange.amqpProblem == nil
+        {
+            let original = Placement(exchange: exchange, key: key, blindCopies: more)
+            ways.insert(original, at: topology.isAdministrator ? 0 : ways.endIndex)
+        }
+        ways.append(
+            Placement(
+                exchange: "", key: byName, blindCopies: address.keys.filter(namesNoQueue).filter { $0 != key },
+                change: key == byName ? viaDefault : .key))
+        for (index, way) in ways.enumerated() {
+            ways[index].deadLetters = topology.deadLetterChange(
+                in: name, from: key == nil ? nil : address.keys, to: way.keys)
+        }
+        // The notice has named it: the message is listed, and its framework has not recorded its key; or it is in a file.
+        let mayDrop = key == nil && !plan.order.listed.isEmpty || plan.restoresWithoutDeadLetterRoute
+        guard var way = ways.min(by: { $0.deadLetters < $1.deadLetters }), way.deadLetters != .dropped || mayDrop else {
+            return .stays(.deadLetterRoute)
+        }
+        way.reach([queue], plan)
+        return .goes(way)
+    }
+}

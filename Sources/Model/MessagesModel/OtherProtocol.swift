@@ -1,0 +1,118 @@
+import Foundation
+import WarrenAMQP
+package import WarrenManagementModel
+import WarrenTopology
+
+/// A protocol whose messages lose fields when they are read over AMQP 0-9-1, as seen on RabbitMQ 4.3 (RabbitMQ,
+/// "Inter-protocol Property Conversions").
+package enum OtherProtocol: CaseIterable, Sendable {
+    case amqp10, mqtt, stream
+
+    /// What a copy of such a message lacks, as a sentence.
+    var warning: String {
+        // Stream clients encode their messages as AMQP 1.0.
+        let fields =
+            self == .mqtt
+            ? "its expiry time and repeated user properties"
+            : "subject, to, absolute-expiry-time, group-sequence, reply-to-group-id, the types of its ids and the "
+                + "milliseconds of its timestamps"
+        let name = self == .mqtt ? "MQTT" : self == .amqp10 ? "AMQP 1.0" : "the stream protocol"
+        return "A message that was published over \(name) loses \(fields)."
+    }
+
+    /// The warnings before the messages of many queues are saved, with one set of requests for each virtual host.
+    package static func warnings(saving queues: [QueueID], at endpoint: any Inspecting) async throws(EndpointError)
+        -> [String]
+    {
+        var found: Set<OtherProtocol> = []
+        for (vhost, ids) in Dictionary(grouping: queues, by: \.vhost.exact) {
+            found.formUnion(
+                try await ofClients(feeding: ids.map(\.name), in: vhost.wrappedValue, areQueues: true, at: endpoint))
+        }
+        return allCases.filter(found.contains).map(\.warning)
+    }
+
+    /// What RabbitMQ leaves in a converted message: the beginnings of header names, or the property `type`.
+    static let markers: [(text: String, origin: OtherProtocol)] = [
+        ("x-amqp-1.0", .amqp10), ("amqp-1.0", .amqp10), ("x-opt-", .amqp10), ("x-mqtt-", .mqtt),
+        ("x-reply-to-topic", .mqtt),
+    ]
+
+    /// The protocol that a message shows it was published with. Most converted messages show none.
+    init?(of message: ReadMessage) {
+        let names = (message.properties.headers?.pairs.map(\.name) ?? []) + [message.properties.type ?? ""]
+        guard let marker = Self.markers.first(where: { marker in names.contains { $0.hasPrefix(marker.text) } }) else {
+            return nil
+        }
+        self = marker.origin
+    }
+
+    /// At most this many AMQP 1.0 connections are asked for their links. If there are more, one of them may be the source.
+    private static let maxAskedConnections = 20
+
+    /// The protocols of the clients that use these queues or exchanges, or one that leads there.
+    static func ofClients(
+        feeding sources: [String], in vhost: String, areQueues: Bool, at endpoint: any Inspecting,
+        known: VhostTopology? = nil
+    ) async throws(EndpointError) -> Set<OtherProtocol> {
+        guard try await endpoint.capabilities().product == .rabbitMQ else { return [] }
+        var connections: [ConnectionInfo] = []
+        do throws(EndpointError) {
+            connections = try await endpoint.everyConnection(vhost: vhost).filter {
+                $0.hasSessions || $0.isMQTT || $0.protocol == "stream"
+            }
+        } catch let error where error.isRefusal {
+            // The user may not list connections. The messages themselves are still checked.
+        }
+        func isSubscription(_ name: String) -> Bool { QueueInfo(vhost: vhost, name: name).mqttClient != nil }
+        guard !connections.isEmpty else { return areQueues && sources.contains(where: isSubscription) ? [.mqtt] : [] }
+        let topology = if let known { known } else { try await VhostTopology.read(vhost, at: endpoint) }
+        let upstream = topology.upstream(of: sources, areQueues: areQueues)
+        var found: Set<OtherProtocol> = []
+        // The exchange of MQTT clients is a setting that the management API does not report; any topic exchange may be it.
+        let hasTopic = upstream.exchanges.contains { topology.exchange($0.wrappedValue)?.type == "topic" }
+        if upstream.queues.contains(where: { isSubscription($0.wrappedValue) })
+            || hasTopic && connections.contains(where: \.isMQTT)
+        {
+            found.insert(.mqtt)
+        }
+        if connections.contains(where: { $0.protocol == "stream" }),
+            sources.contains(where: { topology.behaviour(of: $0.exact)?.queue.type == "stream" })
+        {
+            found.insert(.stream)
+        }
+        if try await hasLink(of: connections.filter(\.hasSessions), to: upstream, at: endpoint) {
+            found.insert(.amqp10)
+        }
+        return found
+    }
+
+    private static func hasLink(
+        of connections: [ConnectionInfo], to upstream: (queues: Set<ExactName>, exchanges: Set<ExactName>),
+        at endpoint: any Inspecting
+    ) async throws(EndpointError) -> Bool {
+        guard let inspecting = endpoint as? any SessionInspecting, try await endpoint.capabilities().listsSessions,
+            connections.count <= maxAskedConnections
+        else { return !connections.isEmpty }
+        // RabbitMQ, "AMQP 1.0": addresses. Any other address, or none, may lead anywhere.
+        func leadsHere(_ link: SessionInfo.Link) -> Bool {
+            if let queue = link.queue { return upstream.queues.contains(queue.exact) }
+            let parts = (link.address ?? "").split(separator: "/", omittingEmptySubsequences: false)
+            guard parts.count > 2, let name = String(parts[2]).removingPercentEncoding, !name.isEmpty,
+                let objects = ["queues": upstream.queues, "exchanges": upstream.exchanges][parts[1]]
+            else { return true }
+            return objects.contains(name.exact)
+        }
+        for connection in connections {
+            do throws(EndpointError) {
+                let sessions = try await inspecting.sessions(connection: connection.name)
+                if sessions.contains(where: { ($0.incoming + $0.outgoing).contains(where: leadsHere) }) { return true }
+            } catch .notFound {
+                // It has closed since it was listed.
+            } catch let error where error.isRefusal {
+                return true
+            }
+        }
+        return false
+    }
+}

@@ -1,0 +1,165 @@
+package import WarrenAMQP
+package import WarrenManagementModel
+package import WarrenTopology
+
+/// A message that was read, to be shown or chosen.
+package struct ReadMessage: Hashable, Sendable {
+    /// A property or a header.
+    package struct Field: Hashable, Sendable {
+        /// Its name. A value inside a table or a list has its path: `x-death[0].reason`.
+        package var name: String
+        /// No table or list, unless it is empty.
+        package var value: FieldValue
+    }
+
+    /// One entry of `x-death` (RabbitMQ, "Dead Letter Exchanges").
+    package struct Death: Hashable, Sendable {
+        /// One of ``MessageSelection/reasons``.
+        package var reason: String?
+        /// The queue that it was dead-lettered from.
+        package var queue: String?
+        /// The exchange through which it had come there.
+        package var exchange: String?
+        /// The routing key that it had then, followed by the keys in its `CC` header.
+        package var keys: [RoutingKey]
+        /// How often it was dead-lettered from that queue for that reason.
+        package var count: Int
+        /// When that first happened, seconds since 1970.
+        package var time: Int?
+    }
+
+    /// The exchange that it was published to.
+    package var exchange: String
+    /// The routing key that it was published with.
+    package var key: RoutingKey
+    /// The message's offset in its stream; nil for a message of a queue or a tail.
+    package var offset: Int?
+    /// Its delivery tag, if its reader holds it.
+    package var tag: UInt64?
+    /// When it arrived here, milliseconds since 1970.
+    package var receivedAt: Int
+    /// Its properties with the headers.
+    package var properties = BasicProperties()
+    /// The payload of its content header, octet for octet; empty if it was not read over AMQP.
+    package var header: [UInt8] = []
+    /// The body. A tail and the reader of a stream keep only the first ``keptBytes``.
+    package var body: [UInt8]
+    /// The size of the whole body, bytes.
+    package var size: Int
+
+    /// Most bytes that are shown of a body.
+    package static let keptBytes = 65_536
+
+    /// A message with a whole body, and without properties.
+    package init(exchange: String, key: RoutingKey, body: [UInt8], receivedAt: Int) {
+        (self.exchange, self.key, self.body, self.receivedAt) = (exchange, key, body, receivedAt)
+        size = body.count
+    }
+
+    /// A message as the management API gives it. JSON has fewer types than AMQP, so its headers may differ.
+    package init(_ fetched: FetchedMessage, receivedAt: Int) {
+        self.init(
+            exchange: fetched.exchange, key: Array(fetched.routingKey.utf8), body: fetched.payload,
+            receivedAt: receivedAt)
+        size = fetched.payloadBytes
+        let all = FieldTable(json: fetched.properties)
+        func number<Number: BinaryInteger>(_ name: String) -> Number? {
+            all[name]?.integer.flatMap(Number.init(exactly:))
+        }
+        for (name, path) in BasicProperties.texts { properties[keyPath: path] = all[name]?.text }
+        (properties.deliveryMode, properties.priority) = (number("delivery_mode"), number("priority"))
+        properties.timestamp = number("timestamp")
+        if case .table(let headers)? = all["headers"] { properties.headers = headers }
+    }
+
+    /// Its routing key as text; bytes that are not UTF-8 are replaced.
+    package var routingKey: String { String(decoding: key, as: UTF8.self) }
+
+    /// About how much memory it takes, bytes.
+    package var weight: Int { body.count + 4 * header.count + 512 }
+
+    /// Whether the end of the body was not kept.
+    package var isCut: Bool { body.count < size }
+
+    // MARK: Fields
+
+    /// The properties that are set, without the headers.
+    package var propertyFields: [Field] {
+        let numbers: [(String, FieldValue?)] = [
+            ("delivery_mode", properties.deliveryMode.map(FieldValue.uint8)),
+            ("priority", properties.priority.map(FieldValue.uint8)),
+            ("timestamp", properties.timestamp.map(FieldValue.timestamp)),
+        ]
+        let texts = BasicProperties.texts.map { ($0.name, properties[keyPath: $0.path].map(FieldValue.string)) }
+        return (texts + numbers).compactMap { name, value in value.map { Field(name: name, value: $0) } }
+    }
+
+    /// The headers in their order; a table or a list gives one field for each value in it.
+    package var headerFields: [Field] {
+        func fields(_ value: FieldValue, _ name: String) -> [Field] {
+            switch value {
+            case .table(let table) where !table.isEmpty: table.pairs.flatMap { fields($0.value, "\(name).\($0.name)") }
+            case .array(let values) where !values.isEmpty: values.enumerated().flatMap { fields($1, "\(name)[\($0)]") }
+            default: [Field(name: name, value: value)]
+            }
+        }
+        return (properties.headers?.pairs ?? []).flatMap { fields($0.value, $0.name) }
+    }
+
+    /// The names that ``value(named:)`` knows besides properties and headers.
+    package static let ownNames = ["reason", "origin", "key", "exchange"]
+
+    /// The value of one of the ``ownNames``, a property or a header, as text; nil if it has none. `header.key` is the header
+    /// `key`.
+    package func value(named name: String) -> String? {
+        switch name {
+        case "key": return routingKey
+        case "exchange": return exchange
+        case "reason": return failure?.reason
+        case "origin": return failure?.originName
+        case "error": return properties.headers?[name]?.words ?? error
+        default:
+            if let header = properties.headers?[name] { return header.words }
+            if name.hasPrefix("header."), let header = properties.headers?[String(name.dropFirst(7))] {
+                return header.words
+            }
+            let fields = name.contains(where: { $0 == "." || $0 == "[" }) ? headerFields : propertyFields
+            return fields.first { $0.name == name }?.value.words
+        }
+    }
+
+    // MARK: Dead letters
+
+    /// Whether the broker writes this header when it dead-letters a message.
+    package static func isDeathHeader(_ name: String) -> Bool {
+        name == "x-death" || name.hasPrefix("x-first-death-") || name.hasPrefix("x-last-death-")
+    }
+
+    /// Why and where it was dead-lettered, the latest first.
+    package var deaths: [Death] {
+        guard case .array(let entries)? = properties.headers?["x-death"] else { return [] }
+        return entries.compactMap { entry in
+            guard case .table(let death) = entry else { return nil }
+            let keys = if case .array(let keys)? = death["routing-keys"] { keys } else { [FieldValue]() }
+            return Death(
+                reason: death["reason"]?.text, queue: death["queue"]?.text, exchange: death["exchange"]?.text,
+                keys: keys.compactMap(\.bytes), count: death["count"]?.integer.map(Int.init) ?? 1,
+                time: death["time"]?.seconds)
+        }
+    }
+
+    /// The time that its age counts from: its timestamp, else when it was last dead-lettered; seconds since 1970.
+    package var since: Int? { properties.timestamp.flatMap { FieldValue.timestamp($0).seconds } ?? deaths.first?.time }
+}
+
+extension BasicProperties {
+    /// The properties that are texts, by their names in the management API.
+    static var texts: [(name: String, path: WritableKeyPath<BasicProperties, String?>)] {
+        [
+            ("content_type", \.contentType), ("content_encoding", \.contentEncoding),
+            ("correlation_id", \.correlationID), ("reply_to", \.replyTo), ("expiration", \.expiration),
+            ("message_id", \.messageID), ("type", \.type), ("user_id", \.userID), ("app_id", \.appID),
+            ("cluster_id", \.clusterID),
+        ]
+    }
+}

@@ -1,0 +1,245 @@
+import Foundation
+import WarrenAMQP
+package import WarrenManagementModel
+package import WarrenTopology
+
+/// A message as one line of JSON.
+///
+/// ```json
+/// {"body":"…","exchange":"orders","headers":[{"name":"tenant","type":"int32","value":7}],
+///  "properties":{"delivery_mode":2},"queue":"orders.dlq","routing_key":"order.eu","vhost":"/"}
+/// ```
+///
+/// The headers are a list, which keeps their order and their types; jq's `from_entries` makes an object of it. Bytes that
+/// are no text stand in `body_base64`, `routing_key_base64` and `base64`. What JSON cannot say of the properties, such as a name that is not
+/// UTF-8, is kept by `properties_base64`, which then counts in place of `properties` and `headers`.
+package struct SavedMessage: Hashable, Sendable {
+    /// The queue that it was saved from.
+    package var queue: QueueID
+    /// The exchange that it was published to.
+    package var exchange: String
+    /// The routing key that it was published with.
+    package var key: RoutingKey
+    /// The property flags and the properties, as on the wire.
+    package var properties: [UInt8]
+    /// The whole body.
+    package var body: [UInt8]
+    /// Whether it was saved in case the broker dropped it, so that the broker may still have it.
+    package var isSafetyCopy = false
+
+    /// A message to save.
+    package init(queue: QueueID, exchange: String, key: RoutingKey, properties: [UInt8], body: [UInt8]) {
+        (self.queue, self.exchange, self.key) = (queue, exchange, key)
+        (self.properties, self.body) = (properties, body)
+    }
+
+    /// Reads a line without its end.
+    /// - Throws: What is wrong with it, as the end of a sentence.
+    init(line: Data, _ decoder: JSONDecoder) throws(Flaw) {
+        let line: Line = try Flaw.explaining { try decoder.decode(Line.self, from: line) }
+        guard let body = line.body.map({ Array($0.utf8) }) ?? line.bodyBase64.map(Array.init) else {
+            throw Flaw("it has no body")
+        }
+        var properties = line.properties?.value ?? BasicProperties()
+        if let headers = line.headers { properties.headers = FieldTable(headers.map(\.pair)) }
+        let wire = line.propertiesBase64.map(Array.init) ?? Self.wire(properties)
+        if line.propertiesBase64 == nil {
+            if BasicProperties.texts.contains(where: { properties[keyPath: $0.path]?.utf8.count ?? 0 > 255 }) {
+                throw Flaw("a property has over 255 bytes")
+            }
+            // How large all headers may be is for the broker to say.
+            if wire.count < FieldTable.byteLimit, let flaw = properties.headers?.flaw {
+                throw Flaw("its headers cannot be sent: \(flaw)")
+            }
+        }
+        self.init(
+            queue: QueueID(vhost: line.vhost, name: line.queue), exchange: line.exchange,
+            key: line.routingKeyBase64.map(Array.init) ?? Array(line.routingKey.utf8), properties: wire, body: body)
+        isSafetyCopy = line.isSafetyCopy == true
+        if key.count > 255 || exchange.utf8.count > 255 { throw Flaw("its exchange or routing key has over 255 bytes") }
+    }
+
+    /// The line without its end.
+    func line(_ encoder: JSONEncoder) throws -> Data {
+        let decoded = try properties.withUnsafeBytes { bytes in
+            var reader = WireReader(bytes)
+            return try BasicProperties(decoding: &reader)
+        }
+        // Control characters would take six bytes each.
+        let text = body.contains { $0 < 9 } ? nil : String(validating: body, as: UTF8.self)
+        let keyText = String(decoding: key, as: UTF8.self)
+        return try encoder.encode(
+            Line(
+                vhost: queue.vhost, queue: queue.name, exchange: exchange, routingKey: keyText,
+                routingKeyBase64: keyText.utf8.elementsEqual(key) ? nil : Data(key),
+                isSafetyCopy: isSafetyCopy ? true : nil, properties: Properties(value: decoded),
+                headers: decoded.headers?.pairs.map(Entry.init),
+                propertiesBase64: Self.wire(decoded) == properties ? nil : Data(properties), body: text,
+                bodyBase64: text == nil ? Data(body) : nil))
+    }
+
+    private static func wire(_ properties: BasicProperties) -> [UInt8] {
+        var writer = WireWriter()
+        properties.encode(into: &writer)
+        return Array(writer.bytes)
+    }
+
+    /// Why a line is no message.
+    struct Flaw: Error {
+        let text: String
+
+        init(_ text: String) { self.text = text }
+
+        fileprivate static func explaining<Value>(_ decode: () throws -> Value) throws(Flaw) -> Value {
+            do { return try decode() } catch DecodingError.keyNotFound(let key, _) {
+                throw Flaw("it has no \(key.stringValue)")
+            } catch DecodingError.typeMismatch(_, let context), DecodingError.valueNotFound(_, let context) {
+                throw Flaw("\(context.codingPath.last?.stringValue ?? "it") has the wrong type")
+            } catch {
+                throw error as? Flaw ?? Flaw("it is not valid JSON, or a value does not fit its type")
+            }
+        }
+    }
+}
+
+private struct Line: Codable {
+    var vhost, queue, exchange, routingKey: String
+    var routingKeyBase64: Data?
+    var isSafetyCopy: Bool?
+    var properties: Properties?
+    var headers: [Entry]?
+    var propertiesBase64: Data?
+    var body: String?
+    var bodyBase64: Data?
+
+    enum CodingKeys: String, CodingKey {
+        case vhost, queue, exchange, properties, headers, body
+        case routingKey = "routing_key", propertiesBase64 = "properties_base64", bodyBase64 = "body_base64"
+        case routingKeyBase64 = "routing_key_base64", isSafetyCopy = "safety_copy"
+    }
+}
+
+private struct Name: CodingKey {
+    let stringValue: String
+    var intValue: Int? { nil }
+
+    init(stringValue: String) { self.stringValue = stringValue }
+    init?(intValue: Int) { nil }
+
+    static let deliveryMode = Name(stringValue: "delivery_mode"), priority = Name(stringValue: "priority")
+    static let timestamp = Name(stringValue: "timestamp")
+}
+
+/// The properties without the headers.
+private struct Properties: Codable {
+    var value = BasicProperties()
+
+    init(value: BasicProperties) { self.value = value }
+
+    init(from decoder: any Decoder) throws {
+        let fields = try decoder.container(keyedBy: Name.self)
+        // A message has few of its properties, and asking for a missing one costs as much as reading it.
+        for key in fields.allKeys {
+            switch key.stringValue {
+            case Name.deliveryMode.stringValue: value.deliveryMode = try fields.decodeIfPresent(UInt8.self, forKey: key)
+            case Name.priority.stringValue: value.priority = try fields.decodeIfPresent(UInt8.self, forKey: key)
+            case Name.timestamp.stringValue: value.timestamp = try fields.decodeIfPresent(UInt64.self, forKey: key)
+            default:
+                guard let path = BasicProperties.texts.first(where: { $0.0 == key.stringValue })?.1 else { continue }
+                value[keyPath: path] = try fields.decodeIfPresent(String.self, forKey: key)
+            }
+        }
+    }
+
+    func encode(to encoder: any Encoder) throws {
+        var fields = encoder.container(keyedBy: Name.self)
+        for (name, path) in BasicProperties.texts {
+            try fields.encodeIfPresent(value[keyPath: path], forKey: Name(stringValue: name))
+        }
+        try fields.encodeIfPresent(value.deliveryMode, forKey: .deliveryMode)
+        try fields.encodeIfPresent(value.priority, forKey: .priority)
+        try fields.encodeIfPresent(value.timestamp, forKey: .timestamp)
+    }
+}
+
+/// A header, or without a name an element of a list. A number that a JSON reader might change is written as text.
+private struct Entry: Codable {
+    private enum CodingKeys: CodingKey { case name, type, value, base64, scale }
+
+    let name: String?
+    let value: FieldValue
+
+    var pair: FieldTable.Pair { FieldTable.Pair(name: name ?? "", value: value) }
+
+    init(name: String?, value: FieldValue) { (self.name, self.value) = (name, value) }
+    init(_ pair: FieldTable.Pair) { self.init(name: pair.name, value: pair.value) }
+
+    init(from decoder: any Decoder) throws {
+        let fields = try decoder.container(keyedBy: CodingKeys.self)
+        func read<Value: Decodable>(_ key: CodingKeys = .value) throws -> Value {
+            try fields.decode(Value.self, forKey: key)
+        }
+        func number<Number: Decodable & LosslessStringConvertible>() throws -> Number {
+            try (try? read() as String).flatMap(Number.init) ?? read()
+        }
+        func bytes() throws -> [UInt8] {
+            fields.contains(.base64) ? Array(try read(.base64) as Data) : Array((try read() as String).utf8)
+        }
+        guard decoder.codingPath.count <= 2 * FieldTable.nestingLimit else {
+            throw SavedMessage.Flaw("its headers are nested too deeply")
+        }
+        name = try fields.decodeIfPresent(String.self, forKey: .name)
+        switch try read(.type) as String {
+        case "boolean": value = .boolean(try read())
+        case "int8": value = .int8(try read())
+        case "uint8": value = .uint8(try read())
+        case "int16": value = .int16(try read())
+        case "uint16": value = .uint16(try read())
+        case "int32": value = .int32(try read())
+        case "uint32": value = .uint32(try read())
+        case "int64": value = .int64(try number())
+        case "float": value = .float(try number())
+        case "double": value = .double(try number())
+        case "decimal": value = .decimal(scale: try read(.scale), try read())
+        case "string": value = .bytes(try bytes())
+        case "bytes": value = .binary(try bytes())
+        case "timestamp": value = .timestamp(try number())
+        case "array": value = .array((try read() as [Entry]).map(\.value))
+        case "table": value = .table(FieldTable((try read() as [Entry]).map(\.pair)))
+        case "void": value = .void
+        case let type: throw SavedMessage.Flaw("a header has the unknown type '\(type.prefix(20))'")
+        }
+    }
+
+    func encode(to encoder: any Encoder) throws {
+        var fields = encoder.container(keyedBy: CodingKeys.self)
+        func write(_ number: some Encodable, isSafe: Bool) throws {
+            if isSafe {
+                try fields.encode(number, forKey: .value)
+            } else {
+                try fields.encode(value.words, forKey: .value)
+            }
+        }
+        // Many readers keep every number as a double.
+        let exact: UInt64 = 1 << 53
+        try fields.encodeIfPresent(name, forKey: .name)
+        try fields.encode(value.typeName, forKey: .type)
+        switch value {
+        case .boolean(let flag): try fields.encode(flag, forKey: .value)
+        case .int8, .uint8, .int16, .uint16, .int32, .uint32: try fields.encode(value.integer, forKey: .value)
+        case .int64(let number): try write(number, isSafe: number.magnitude < exact)
+        case .timestamp(let number): try write(number, isSafe: number < exact)
+        case .float(let number): try write(number, isSafe: number.isNormal)
+        case .double(let number): try write(number, isSafe: number.isNormal)
+        case .decimal(let scale, let digits):
+            try fields.encode(scale, forKey: .scale)
+            try fields.encode(digits, forKey: .value)
+        case .bytes(let bytes), .binary(let bytes):
+            if let text = value.text { return try fields.encode(text, forKey: .value) }
+            try fields.encode(Data(bytes), forKey: .base64)
+        case .array(let values): try fields.encode(values.map { Entry(name: nil, value: $0) }, forKey: .value)
+        case .table(let table): try fields.encode(table.pairs.map(Entry.init), forKey: .value)
+        case .void: try fields.encodeNil(forKey: .value)
+        }
+    }
+}

@@ -1,0 +1,138 @@
+package import WarrenManagementModel
+
+/// The bindings of a tail's temporary queue.
+///
+/// A binding changes routing: a message that only the tail gets is no longer returned to a mandatory publisher, nor
+/// passed to the alternate exchange. So the plan copies the bindings that lead to queues, and every message that the
+/// tail gets has reached a queue anyway. Only ``TailOrder/takesUnroutable`` binds more.
+package struct TailPlan: Hashable, Sendable {
+    /// One binding from the exchange to the temporary queue.
+    package struct Binding: Hashable, Sendable {
+        /// Its routing key or pattern.
+        @ExactName package var key: String
+        /// Its arguments; only those of a headers exchange have any.
+        package var arguments: [String: JSONValue]
+
+        package init(key: String, arguments: [String: JSONValue] = [:]) {
+            self.key = key
+            self.arguments = arguments
+        }
+    }
+
+    /// The bindings to make.
+    package var bindings: Set<Binding>
+    /// How many bindings to other exchanges are not copied: a message that follows one may still reach no queue.
+    package var leftOut: Int
+
+    /// Most bindings that a tail makes.
+    package static let maxBindings = 1_000
+
+    package init(bindings: Set<Binding>, leftOut: Int = 0) { (self.bindings, self.leftOut) = (bindings, leftOut) }
+
+    /// Why an exchange cannot be tailed in any way; nil if it can.
+    package static func refusal(of exchange: ExchangeInfo) -> String? {
+        if exchange.name.isEmpty { return "the default exchange takes no bindings, so its messages cannot be copied" }
+        guard let type = exchange.type, !["direct", "fanout", "topic", "headers"].contains(type) else { return nil }
+        return "an exchange of type \(type) may give the tail messages instead of its queues"
+    }
+
+    /// Reads the exchange and its bindings, and plans.
+    /// - Throws: The endpoint's error, or as ``init(_:_:bindings:)``.
+    package static func read(_ order: TailOrder, at endpoint: any Inspecting) async throws(EndpointError) -> TailPlan {
+        var exchange = try await find(order.exchange, at: endpoint)
+        if order.takesUnroutable {
+            let policies = exchange.policy == nil ? [] : try await endpoint.policies(vhost: exchange.vhost)
+            let broker = try await endpoint.capabilities()
+            let index = PolicyIndex(policies, on: broker)
+            exchange.arguments["alternate-exchange"] = index.alternate(of: exchange).map(JSONValue.string)
+            try checkSources(
+                index.definition(exchange.policy, in: exchange.vhost),
+                incoming: broker.product == .lavinMQ ? try await endpoint.bindings(.toExchange(exchange.id)) : [])
+        }
+        return try TailPlan(order, exchange, bindings: try await endpoint.bindings(.fromExchange(exchange.id)))
+    }
+
+    /// Throws if a wide binding could take messages from the alternate exchange of another exchange. Federation copies the
+    /// binding to its upstream. LavinMQ 2.9 uses an alternate exchange whenever no queue is reached, also behind a binding
+    /// to an exchange; `incoming` are such bindings.
+    static func checkSources(_ settings: [String: JSONValue], incoming: [BindingInfo]) throws(EndpointError) {
+        if settings.keys.contains(where: { $0.hasPrefix("federation-upstream") }) {
+            throw refused("the exchange is federated, so \"unroutable\" would change the routing of its upstream")
+        }
+        if let source = incoming.first?.source {
+            throw refused("\"unroutable\" could take messages from an alternate exchange of \(source)")
+        }
+    }
+
+    private static func find(_ id: ObjectID, at endpoint: any Inspecting) async throws(EndpointError) -> ExchangeInfo {
+        var request = ListRequest(nameFilter: id.name, vhost: id.vhost)
+        while true {
+            let page = try await endpoint.exchanges(request)
+            if let exchange = page.items.first(where: { $0.id == id }) { return exchange }
+            guard !page.items.isEmpty, request.page * request.pageSize < min(page.filteredCount, 100_000) else {
+                throw .notFound("exchange '\(id.name)' in vhost '\(id.vhost)'")
+            }
+            request.page += 1
+        }
+    }
+
+    /// Plans from the bindings that lead from the exchange.
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the tail would take messages from a queue or delete the
+    ///   exchange, or if the key does not fit the exchange.
+    package init(_ order: TailOrder, _ exchange: ExchangeInfo, bindings all: [BindingInfo]) throws(EndpointError) {
+        if let reason = Self.refusal(of: exchange) { throw Self.refused(reason) }
+        guard let type = exchange.type else { throw Self.refused("the broker does not name the exchange's type") }
+        if !order.key.isEmpty, type == "fanout" || type == "headers" {
+            throw Self.refused("a \(type) exchange ignores keys; leave the key empty, and filter in the console")
+        }
+        // Two tails that copied each other's bindings would keep them after the queues have gone.
+        let others = all.filter { $0.destinationType == .exchange || !$0.destination.hasPrefix(TailOrder.queuePrefix) }
+        if order.takesUnroutable {
+            self.init(bindings: [try Self.widest(order.key, exchange, isBound: !others.isEmpty)])
+            return
+        }
+        let toQueues = try Self.copies(of: others.filter { $0.destinationType == .queue }, type: type, key: order.key)
+        let onward = try Self.copies(of: others.filter { $0.destinationType == .exchange }, type: type, key: order.key)
+        guard toQueues.count <= Self.maxBindings else {
+            throw Self.refused("it would need \(toQueues.count) bindings, more than \(Self.maxBindings); name a key")
+        }
+        self.init(bindings: toQueues, leftOut: onward.subtracting(toQueues).count)
+    }
+
+    /// The bindings that match a message if both one of the originals and the key do.
+    private static func copies(
+        of originals: [BindingInfo], type: String, key: String
+    ) throws(EndpointError) -> Set<Binding> {
+        if type == "headers" { return Set(originals.map { Binding(key: "", arguments: $0.arguments) }) }
+        let keys = originals.map { type == "fanout" ? "" : $0.routingKey }.distinctNames
+        if key.isEmpty { return Set(keys.map { Binding(key: $0) }) }
+        if type == "direct" { return keys.contains(name: key) ? [Binding(key: key)] : [] }
+        var copies: Set<Binding> = []
+        for bound in keys {
+            guard let shared = TopicOverlap.patterns(bound, key) else {
+                throw refused("the key and the binding \(bound) overlap in too many ways; use fewer # in the key")
+            }
+            copies.formUnion(shared.map { Binding(key: $0) })
+        }
+        return copies
+    }
+
+    /// The binding that matches every message with the key, routable or not.
+    private static func widest(_ key: String, _ exchange: ExchangeInfo, isBound: Bool) throws(EndpointError) -> Binding
+    {
+        if let alternate = exchange.alternateExchange {
+            throw refused("it would take unroutable messages from the alternate exchange; tail \(alternate) for them")
+        }
+        if exchange.autoDelete == true, !isBound {
+            throw refused("the exchange is auto-delete and has no binding, so the end of the tail would delete it")
+        }
+        switch exchange.type {
+        case "direct" where key.isEmpty: throw refused("a direct exchange has no key that matches all; name a key")
+        case "topic" where key.isEmpty: return Binding(key: "#")
+        case "headers": return Binding(key: "", arguments: ["x-match": "all"])
+        default: return Binding(key: key)
+        }
+    }
+
+    private static func refused(_ reason: String) -> EndpointError { .notBegun("the tail", reason: reason) }
+}

@@ -1,0 +1,49 @@
+import CWarrenZlib
+import WarrenAMQP
+
+/// A body that was compressed, as far as it is shown.
+package struct UnpackedBody: Hashable, Sendable {
+    /// "gzip" or "deflate".
+    package let encoding: String
+    /// At most ``limit`` bytes.
+    package let bytes: [UInt8]
+    /// Whether more would follow.
+    package let isCut: Bool
+
+    /// Unpacking stops here: a small body may unpack to gigabytes.
+    package static let limit = ReadMessage.keptBytes
+
+    /// Nil if the body is not compressed, or is damaged. gzip is known by its first bytes, deflate by `content_encoding`.
+    package init?(_ message: ReadMessage) {
+        let isGzip = message.body.starts(with: [0x1F, 0x8B])
+        let named = message.properties.contentEncoding?.lowercased() ?? ""
+        guard isGzip || named.hasPrefix("deflate") || named == "zlib" else { return nil }
+        // "deflate" should have zlib's frame (RFC 9110 §8.4.1.2), but .NET and others send none.
+        let windows = isGzip ? [MAX_WBITS + 16] : [MAX_WBITS, -MAX_WBITS]
+        guard let result = windows.lazy.compactMap({ Self.unpack(message, windowBits: $0) }).first else { return nil }
+        (encoding, bytes, isCut) = (isGzip ? "gzip" : "deflate", result.bytes, result.isCut)
+    }
+
+    private static func unpack(_ message: ReadMessage, windowBits: Int32) -> (bytes: [UInt8], isCut: Bool)? {
+        // zlib keeps the address of its stream.
+        let stream = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
+        defer { stream.deallocate() }
+        stream.initialize(to: z_stream())
+        guard inflateInit2_(stream, windowBits, zlibVersion(), Int32(MemoryLayout<z_stream>.size)) == Z_OK else {
+            return nil
+        }
+        defer { inflateEnd(stream) }
+        var status = Z_OK
+        let bytes = [UInt8](unsafeUninitializedCapacity: limit) { output, count in
+            message.body.withUnsafeBufferPointer { input in
+                stream.pointee.next_in = UnsafeMutablePointer(mutating: input.baseAddress)
+                stream.pointee.avail_in = UInt32(clamping: input.count)
+                (stream.pointee.next_out, stream.pointee.avail_out) = (output.baseAddress, UInt32(limit))
+                status = inflate(stream, Z_SYNC_FLUSH)
+            }
+            count = Int(stream.pointee.total_out)
+        }
+        if status == Z_STREAM_END { return (bytes, false) }
+        return status == Z_OK && (bytes.count == limit || message.isCut) ? (bytes, true) : nil
+    }
+}

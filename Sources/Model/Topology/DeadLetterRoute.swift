@@ -1,0 +1,28 @@
+package import WarrenManagementModel
+
+/// Where a queue's dead letters with one routing key go.
+package struct DeadLetterRoute: Sendable {
+    /// Nil if the keys of the messages cannot be known.
+    package let key: String?
+    /// From the dead-letter exchange on.
+    package let route: Route
+
+    /// The names of the queues that they may reach; nil if these cannot be known.
+    package var queues: [String]? { route.isComplete ? route.queues.map(\.wrappedValue) : nil }
+
+    /// Empty if the queues cannot be known.
+    package func queueIDs(in vhost: String) -> [QueueID] { (queues ?? []).map { QueueID(vhost: vhost, name: $0) } }
+}
+
+extension RoutingTable {
+    /// The routes of a queue's dead letters through its dead-letter exchange.
+    ///
+    /// - Parameter key: The queue's dead-letter routing key. Without one a message keeps its own, which a client chooses
+    ///   if it publishes through a binding with wildcards.
+    package func deadLetterRoutes(of queue: QueueID, exchange: String, key: String?, limit: Int) -> [DeadLetterRoute] {
+        let exchange = ObjectID(vhost: queue.vhost, name: exchange)
+        return (key.map { [$0] } ?? keys(into: queue)).map { key in
+            DeadLetterRoute(key: key, route: route(from: exchange, keys: key.map { [Array($0.utf8)] }, limit: limit))
+        }
+    }
+}

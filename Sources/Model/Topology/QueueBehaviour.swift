@@ -1,0 +1,263 @@
+package import WarrenManagementModel
+
+/// Answers what a queue will do with a message that is held, returned or added. Every action on messages asks this type.
+///
+/// It knows a list of settings and a range of releases, as measured on RabbitMQ 3.10, 3.13, 4.0, 4.2 and 4.3 and on
+/// Warren, and as read in the source of LavinMQ 2.9. Anything else is a ``Hazard``.
+package struct QueueBehaviour: Sendable {
+    /// What matters of one message. The default stands for a message that has not been read.
+    package struct Message: Sendable {
+        /// Its routing key and the keys in `CC` and `BCC`; nil if they are not known.
+        package var keys: [RoutingKey]?
+        /// Its failed deliveries (`x-delivery-count`); nil if they are not known.
+        package var deliveryCount: Int?
+        /// All of its returns, as RabbitMQ 4.3 reports them (`x-acquired-count`).
+        package var acquiredCount = 0
+        /// Its own TTL (`expiration`), in milliseconds.
+        package var ttl: Int?
+        /// A time at which it was not yet in its queue, in seconds since 1970.
+        package var arrivedAfter: Int?
+        /// The queues that have dead-lettered it since a consumer last rejected it. It cannot be dead-lettered into one
+        /// of them again (RabbitMQ, "Dead Letter Exchanges": dead-letter cycle).
+        package var deadLetteredBy: [ExactName] = []
+
+        /// A message of which nothing else is known.
+        package init(keys: [RoutingKey]? = nil) { self.keys = keys }
+    }
+
+    /// How much a queue holds before it drops, dead-letters or refuses a message.
+    package struct Capacity: Hashable, Sendable {
+        /// In messages; nil without such a limit.
+        package var maxLength: Int?
+        /// In bytes of message bodies; nil without such a limit.
+        package var maxBytes: Int?
+        /// Whether the full queue drops its oldest messages. Then all of its messages need room: unacknowledged ones may
+        /// come back, and delayed ones and pending dead letters count already.
+        package var dropsHead = false
+        /// Whether every message expires unless a consumer takes it at once, and is not dead-lettered.
+        package var dropsAtOnce = false
+        /// What a message counts towards `maxBytes` besides its body and its properties; nil if only the body counts.
+        var overheadBytes: Int?
+
+        /// The bytes that a message counts towards `maxBytes`.
+        package func size(body: Int, properties: Int) -> Int { body + (overheadBytes.map { $0 + properties } ?? 0) }
+    }
+
+    /// No message is held for longer. It is below RabbitMQ's default consumer timeout of 30 minutes, which would count as
+    /// a failed delivery.
+    package static let maxHoldTime: Duration = .seconds(25 * 60)
+
+    /// The limit that RabbitMQ 4 gives a quorum queue that sets none.
+    private static let defaultDeliveryLimit = 20
+    /// Dead letters are followed through at most this many queues.
+    private static let maxHops = 8
+
+    /// The arguments (without `x-`) and policy keys that are taken into account below, or that affect no message.
+    private static let knownSettings: Set<String> = [
+        "message-ttl", "expires", "max-length", "max-length-bytes", "overflow", "delivery-limit",
+        "dead-letter-exchange", "dead-letter-routing-key", "dead-letter-strategy",
+        "delayed-retry-type", "delayed-retry-min", "delayed-retry-max",
+        "consumer-timeout", "consumer-disconnected-timeout", "single-active-consumer", "max-priority",
+        "queue-type", "queue-mode", "queue-version", "max-in-memory-length", "max-in-memory-bytes",
+        "queue-leader-locator", "queue-master-locator", "quorum-initial-group-size", "quorum-target-group-size",
+        "target-group-size", "member-placement-tag",
+        "ha-mode", "ha-params", "ha-policy", "ha-policy-params", "ha-sync-mode", "ha-sync-batch-size",
+        "ha-promote-on-failure", "ha-promote-on-shutdown",
+        "max-age", "initial-cluster-size", "stream-max-segment-size-bytes", "stream-filter-size-bytes",
+        "federation-upstream", "federation-upstream-set", "federation-upstream-pattern",
+        // For exchanges, in a policy that applies to both.
+        "alternate-exchange", "delayed-message",
+    ]
+
+    /// The queue as it was read, with its effective policy.
+    package let queue: QueueInfo
+    private let rules: QueueRules
+    private let broker: QueueReleases
+    /// Nil if the routes of dead letters are not known.
+    private let topology: VhostTopology?
+
+    /// `queue` must have its effective policy definition. `nodes` gives the releases of its members.
+    package init(
+        _ queue: QueueInfo, on broker: EndpointCapabilities, nodes: [NodeInfo] = [], in topology: VhostTopology? = nil
+    ) {
+        (self.queue, rules, self.topology) = (queue, QueueRules(queue), topology)
+        self.broker = QueueReleases(of: queue, on: broker, nodes: nodes)
+    }
+
+    /// LavinMQ accepts the type "quorum", and makes a classic queue.
+    private var isQuorum: Bool { queue.type == "quorum" && broker.product != .lavinMQ }
+
+    /// Whether a consumer would make the broker delete the queue when it leaves. Then it must be read with `basic.get`.
+    package var isAutoDelete: Bool { queue.autoDelete != false }
+
+    /// Whether one is set. It may not exist, or lead nowhere.
+    package var hasDeadLetterExchange: Bool { rules.deadLetterExchange != nil }
+
+    // MARK: Held and returned
+
+    /// How often a message may be returned, and which returns count; nil if there is no limit.
+    package var deliveryLimit: (limit: Int, counting: Hazard.Counting)? {
+        guard isQuorum || broker.product == .lavinMQ else { return nil }
+        let declared = rules["delivery-limit"]?.integerValue
+        if let declared, declared < 0, broker.mayRun(before: 4, 0) { return (0, .negativeLimit) }
+        // With statistics, RabbitMQ 4 reports the limit itself.
+        let hasDefault = queue.deliveryLimit == nil && broker.mayRun(atLeast: 4, 0)
+        let configured = declared ?? (hasDefault ? Self.defaultDeliveryLimit : nil)
+        guard let limit = [configured, queue.deliveryLimit].compactMap({ $0 }).filter({ $0 >= 0 }).min() else {
+            return nil
+        }
+        guard broker.product == .rabbitMQ, broker.mayRun(atLeast: 4, 3) else { return (limit, .everyReturn) }
+        // Until all members have run 4.3, even a 4.3 leader counts `basic.nack`.
+        return (limit, broker.member(before: 4, 3).map { .olderMember(node: $0, release: $1) } ?? .lostConnections)
+    }
+
+    /// The longest time for which a message that is put back stays unavailable, in milliseconds; nil if it is ready at
+    /// once (RabbitMQ 4.3, "Quorum Queues": delayed retry).
+    package var retryDelay: Int? {
+        guard isQuorum, broker.mayRun(atLeast: 4, 3) else { return nil }
+        // For the type, the policy wins over the argument.
+        let type = queue.effectivePolicyDefinition?["delayed-retry-type"] ?? rules["delayed-retry-type"]
+        guard type == "all" || type == "returned", let least = rules["delayed-retry-min"]?.integerValue else {
+            return nil
+        }
+        return max(least, rules["delayed-retry-max"]?.integerValue ?? 0)
+    }
+
+    /// What could take a message out of the queue because it was delivered and put back.
+    ///
+    /// - Parameter since: When the message was delivered, in seconds since 1970, if it is then held for a while. Nil if
+    ///   it is put back only after a failure.
+    package func hazards(returning message: Message = Message(), heldSince since: Int?) -> [Hazard] {
+        var found = unknowns
+        if let (limit, counting) = deliveryLimit {
+            // Under the default limit of RabbitMQ 4.3 a message is hardly ever one lost connection from its end.
+            let isLikely = counting != .lostConnections || limit < Self.defaultDeliveryLimit
+            // findings/upgrade-hides-delivery-count.sh
+            let count = message.deliveryCount.map { counting == .lostConnections ? $0 : max($0, message.acquiredCount) }
+            if count.map({ $0 >= limit }) ?? isLikely { found.append(.deliveryLimit(limit, counting)) }
+        }
+        guard let since else { return found }
+        if let ttl = ttl(of: message) {
+            let notBefore = message.arrivedAfter.map { min($0, since) + ttl / 1_000 }
+            let end = since + Int(Self.maxHoldTime.components.seconds) + Hazard.clockMargin
+            if notBefore ?? 0 <= end { found.append(.expiry(milliseconds: ttl, notBefore: notBefore)) }
+        }
+        // Without consumers the queue would have dropped the same messages anyway, provided that returned ones keep their
+        // place. A quorum queue without a delivery limit puts them at its end.
+        if rules.dropsHead, queue.consumers != 0 || isQuorum && deliveryLimit == nil {
+            found.append(.overflow(maxLength: rules.maxBytes == nil ? rules.maxLength : nil))
+        }
+        if let deletion, queue.consumers != 0 { found.append(deletion) }
+        return found
+    }
+
+    /// Those of ``hazards(returning:heldSince:)`` after which the message would be in no queue.
+    package func losses(returning message: Message, heldSince since: Int?) -> [Hazard] {
+        withoutDeadLettered(hazards(returning: message, heldSince: since), message, hops: 0)
+    }
+
+    // MARK: Added
+
+    /// Nil if the queue takes any number of messages.
+    package var capacity: Capacity? {
+        var capacity = Capacity(maxLength: rules.maxLength, maxBytes: rules.maxBytes, dropsHead: rules.dropsHead)
+        capacity.dropsAtOnce = rules.messageTTL == 0 && !hasDeadLetterExchange
+        guard rules.limitsLength || capacity.dropsAtOnce else { return nil }
+        capacity.overheadBytes =
+            switch broker.product {
+            case .warren: nil
+            // findings/quorum-queue-counts-headers.sh
+            case .rabbitMQ: isQuorum && broker.mayRun(atLeast: 4, 3) ? 0 : nil
+            // LavinMQ counts the exchange and the key too, each of up to 255 bytes.
+            case .lavinMQ, .other: 2 * 255 + 64
+            }
+        return capacity
+    }
+
+    /// How a message that is published to the queue could end up in no queue although no consumer has had it. The
+    /// ``capacity`` is not among these.
+    package func losses(adding message: Message = Message()) -> [Hazard] {
+        var message = message
+        // RabbitMQ 4 ignores the `x-death` that a publisher sends.
+        if broker.product == .rabbitMQ, !broker.mayRun(before: 4, 0) { message.deadLetteredBy = [] }
+        return losses(entering: message, hops: 0)
+    }
+
+    /// Whether ``losses(adding:)`` can have a result for some message without a TTL of its own.
+    package var hasHazardsWhenAdded: Bool { rules.messageTTL != nil || deletion != nil || !unknowns.isEmpty }
+
+    private func losses(entering message: Message, hops: Int) -> [Hazard] {
+        let all = unknowns + [ttl(of: message).map { .expiry(milliseconds: $0) }, deletion].compactMap { $0 }
+        return withoutDeadLettered(all, message, hops: hops)
+    }
+
+    // MARK: Dead letters
+
+    /// Where a message with these keys goes when the queue dead-letters it, and with which keys. Nil if the queue has no
+    /// dead-letter exchange, or the topology is not known.
+    func deadLetterRoute(keys: [RoutingKey]?) -> (route: Route, keys: [RoutingKey]?)? {
+        guard let exchange = rules.deadLetterExchange, let topology else { return nil }
+        let keys = rules.deadLetterKey.map { [Array($0.utf8)] } ?? keys
+        return (topology.route(from: exchange, keys: keys), keys)
+    }
+
+    /// Whether the routing key of a message can decide where its dead letter goes.
+    package var deadLettersByKey: Bool {
+        rules.deadLetterKey == nil && deadLetterRoute(keys: nil)?.route.isExact == false
+    }
+
+    /// Whether the queue would dead-letter the message to a queue that certainly keeps it.
+    package func keepsDeadLetter(of message: Message) -> Bool { keepsDeadLetter(of: message, hops: 0) }
+
+    private func keepsDeadLetter(of message: Message, hops: Int) -> Bool {
+        guard hops < Self.maxHops, let (route, keys) = deadLetterRoute(keys: message.keys), !route.passesPlugin else {
+            return false
+        }
+        // A dead letter loses its own TTL.
+        var letter = Message(keys: keys)
+        letter.deadLetteredBy = message.deadLetteredBy + [queue.name.exact]
+        let targets = route.queues.lazy.filter {
+            route.certainQueues.contains($0) && !letter.deadLetteredBy.contains($0)
+        }
+        return targets.prefix(2).contains { name in
+            guard let next = topology?.behaviour(of: name) else { return false }
+            return next.capacity == nil && next.losses(entering: letter, hops: hops + 1).isEmpty
+        }
+    }
+
+    private func withoutDeadLettered(_ hazards: [Hazard], _ message: Message, hops: Int) -> [Hazard] {
+        guard hazards.contains(where: \.deadLetters), keepsDeadLetter(of: message, hops: hops) else { return hazards }
+        return hazards.filter { !$0.deadLetters }
+    }
+
+    // MARK: Settings
+
+    private func ttl(of message: Message) -> Int? { [rules.messageTTL, message.ttl].compactMap { $0 }.min() }
+
+    private var deletion: Hazard? {
+        queue.autoDelete == true || queue.exclusive == true
+            ? .deletion(afterMilliseconds: 0) : rules.expires.map { .deletion(afterMilliseconds: $0) }
+    }
+
+    /// Brokers and their plugins read only arguments that begin with `x-`.
+    private var unknowns: [Hazard] {
+        let arguments = queue.arguments.keys.filter {
+            $0.hasPrefix("x-") && !Self.knownSettings.contains(String($0.dropFirst(2)))
+        }
+        let keys = (queue.effectivePolicyDefinition ?? [:]).keys.filter { !Self.knownSettings.contains($0) }
+        let isKnownType = ["classic", "quorum", "stream"].contains(queue.type ?? "classic")
+        let type = isKnownType ? [] : ["x-queue-type=\(queue.type ?? "")"]
+        return (arguments + keys + type).sorted().map(Hazard.unknownSetting)
+            + (broker.unknown.map { [.unknownRelease($0)] } ?? [])
+    }
+}
+
+extension Hazard {
+    /// Whether the queue dead-letters a message that meets this hazard, if it has a dead-letter exchange.
+    package var deadLetters: Bool {
+        switch self {
+        case .deliveryLimit, .expiry, .overflow: true
+        case .deletion, .unknownSetting, .unknownRelease: false
+        }
+    }
+}

@@ -1,0 +1,80 @@
+package import WarrenManagementModel
+
+/// A routing key as it travels. AMQP does not require it to be valid UTF-8.
+package typealias RoutingKey = [UInt8]
+
+/// The queues that a message reaches from an exchange, through exchange bindings and alternate exchanges.
+///
+/// Where the route depends on something that is not known, such as the message's headers, a queue is among ``queues``
+/// but not among ``certainQueues``.
+package struct Route: Hashable, Sendable {
+    /// Every queue that the message may reach, in the order in which they were found.
+    package private(set) var queues: [ExactName] = []
+    /// Those of ``queues`` that it reaches in any case.
+    package private(set) var certainQueues: Set<ExactName> = []
+    /// False if the message may also reach queues that are not listed.
+    package private(set) var isComplete = true
+    /// Whether the message passes an exchange of a plugin, which may delay, drop or forward it.
+    package private(set) var passesPlugin = false
+
+    /// Whether the message reaches exactly ``queues``, and at once.
+    package var isExact: Bool { isComplete && !passesPlugin && certainQueues.count == queues.count }
+
+    /// Follows a message within one virtual host.
+    ///
+    /// - Parameters:
+    ///   - keys: Its routing key and the keys in its `CC` and `BCC` headers; nil stands for any message.
+    ///   - limit: The search ends at this many queues, or at twice as many exchanges.
+    ///   - exchange: Looks an exchange up by its name.
+    /// - Throws: Whatever the two look-ups throw.
+    package init<Failure>(
+        from start: String, keys: [RoutingKey]?, limit: Int = .max,
+        exchange: (String) throws(Failure) -> RoutingExchange?, hasQueue: (String) throws(Failure) -> Bool
+    ) throws(Failure) {
+        var waiting = [(name: start, isCertain: true)]
+        var seenExchanges = [start.exact: true]
+        var seenQueues: Set<ExactName> = []
+        func visit(exchange name: String, isCertain: Bool) {
+            // An exchange is visited a second time if a certain way to it turns up.
+            guard seenExchanges[name.exact].map({ !$0 && isCertain }) ?? true else { return }
+            seenExchanges[name.exact] = isCertain
+            waiting.append((name, isCertain))
+        }
+        func add(queue name: String, isCertain: Bool) {
+            if seenQueues.insert(name.exact).inserted { queues.append(name.exact) }
+            if isCertain { certainQueues.insert(name.exact) }
+        }
+        while let (name, isCertain) = waiting.popLast() {
+            if name.isEmpty {
+                if keys == nil { isComplete = false }
+                for case let queue? in (keys ?? []).map({ String(validating: $0, as: UTF8.self) })
+                where try hasQueue(queue) {
+                    add(queue: queue, isCertain: isCertain)
+                }
+                continue
+            }
+            guard let found = try exchange(name) else { continue }
+            if !found.isBuiltIn { passesPlugin = true }
+            if !found.routesByBindings { isComplete = false }
+            var (isRouted, mayBeRouted) = (false, false)
+            for (binding, matches) in found.bindings(matching: keys) {
+                guard queues.count < limit, seenExchanges.count / 2 < limit else {
+                    isComplete = false
+                    return
+                }
+                (isRouted, mayBeRouted) = (isRouted || matches, true)
+                if binding.destinationType == .queue {
+                    add(queue: binding.destination, isCertain: isCertain && matches)
+                } else if try exchange(binding.destination) == nil {
+                    // A definitions file may bind to an exchange that a client declares.
+                    isComplete = false
+                } else {
+                    visit(exchange: binding.destination, isCertain: isCertain && matches)
+                }
+            }
+            if !isRouted, let alternate = found.alternate {
+                visit(exchange: alternate, isCertain: isCertain && !mayBeRouted)
+            }
+        }
+    }
+}

@@ -1,0 +1,128 @@
+import Synchronization
+package import WarrenManagementModel
+
+/// An exchange with the bindings that lead from it.
+package final class RoutingExchange: Sendable {
+    /// The exchange as the broker lists it.
+    package let info: ExchangeInfo
+    /// The type by which it routes. A delayed exchange names that type in an argument.
+    package let type: String
+    /// Its alternate exchange, from its arguments or its policy.
+    package let alternate: String?
+    /// To queues and to other exchanges.
+    package let bindings: [BindingInfo]
+    /// Built on first use, because most exchanges of a large broker are never asked.
+    private let index = Mutex<BindingIndex?>(nil)
+
+    private static let builtInTypes = ["direct", "topic", "fanout", "headers"]
+
+    /// `bindings` must be those whose source is this exchange.
+    package init(_ info: ExchangeInfo, alternate: String?, bindings: [BindingInfo]) {
+        (self.info, self.alternate, self.bindings) = (info, alternate, bindings)
+        type = (info.type == "x-delayed-message" ? info.arguments["x-delayed-type"]?.stringValue : info.type) ?? ""
+    }
+
+    var isBuiltIn: Bool { Self.builtInTypes.contains(info.type ?? "") }
+
+    /// False for plugins that do something else with a message, and for types that are not known here.
+    var routesByBindings: Bool {
+        Self.builtInTypes.contains(type) || ["x-consistent-hash", "x-modulus-hash", "x-random"].contains(type)
+    }
+
+    /// The bindings that a message may follow, each with whether it certainly does. Nil stands for any keys.
+    func bindings(matching keys: [RoutingKey]?) -> some Sequence<(BindingInfo, isCertain: Bool)> {
+        let index = index.withLock { index in
+            let known = index ?? BindingIndex(bindings, type: type)
+            index = known
+            return known
+        }
+        let groups: [(places: [Int], isCertain: Bool)] =
+            if let keys, type == "direct" || type == "topic" {
+                keys.flatMap(index.matches).map { ($0, true) }
+            } else {
+                [(index.catchAll, true), (index.onePerDestination, type == "fanout")]
+            }
+        return groups.lazy.flatMap { [bindings] group in group.places.lazy.map { (bindings[$0], group.isCertain) } }
+    }
+
+    /// The one routing key that a binding lets through; nil if it takes several.
+    func onlyKey(of binding: BindingInfo) -> String? {
+        let isLiteral = !BindingIndex.words(of: Array(binding.routingKey.utf8)).contains(where: BindingIndex.isWildcard)
+        return type == "direct" || type == "topic" && isLiteral ? binding.routingKey : nil
+    }
+}
+
+/// The binding keys of an exchange as a tree of words (AMQP 0-9-1 §3.1.3.3). Bindings are given by their position.
+private struct BindingIndex {
+    typealias Word = ArraySlice<UInt8>
+
+    private struct Branch {
+        var next: [Word: Int] = [:]
+        /// The bindings whose keys end here.
+        var bindings: [Int] = []
+        /// Whether `#` leads here, which takes any number of words.
+        var takesAny = false
+    }
+
+    private static let (oneWord, anyWords) = (Word("*".utf8), Word("#".utf8))
+
+    private(set) var onePerDestination: [Int] = []
+    private var branches = [Branch()]
+    private let isTopic: Bool
+
+    static func words(of key: RoutingKey) -> [Word] {
+        key.isEmpty ? [] : key.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+    }
+
+    static func isWildcard(_ word: Word) -> Bool { word == oneWord || word == anyWords }
+
+    init(_ bindings: [BindingInfo], type: String) {
+        isTopic = type == "topic"
+        var destinations: Set<BindingScope> = []
+        for (place, binding) in bindings.enumerated() {
+            if destinations.insert(binding.destinationScope).inserted { onePerDestination.append(place) }
+            guard isTopic || type == "direct" else { continue }
+            var branch = 0
+            for word in path(Array(binding.routingKey.utf8)) {
+                let next = branches[branch].next[word] ?? branches.count
+                if next == branches.count {
+                    branches[branch].next[word] = next
+                    branches.append(Branch(takesAny: isTopic && word == Self.anyWords))
+                }
+                branch = next
+            }
+            branches[branch].bindings.append(place)
+        }
+    }
+
+    /// The bindings that match every key.
+    var catchAll: [Int] { isTopic ? branches[0].next[Self.anyWords].map { branches[$0].bindings } ?? [] : [] }
+
+    /// The bindings that match a key, in groups. It follows all branches at once, so no key takes exponential time.
+    func matches(_ key: RoutingKey) -> [[Int]] {
+        var places = withEmptyMatches([0])
+        for word in path(key) {
+            places = withEmptyMatches(
+                places.flatMap { place in
+                    let branch = branches[place]
+                    return [
+                        branch.next[word], isTopic ? branch.next[Self.oneWord] : nil, branch.takesAny ? place : nil,
+                    ]
+                    .compactMap { $0 }
+                })
+        }
+        return places.sorted().map { branches[$0].bindings }
+    }
+
+    private func path(_ key: RoutingKey) -> [Word] { isTopic ? Self.words(of: key) : [key[...]] }
+
+    /// Adds the branches behind `#`, which may take no word.
+    private func withEmptyMatches(_ places: [Int]) -> Set<Int> {
+        var all = Set(places)
+        guard isTopic else { return all }
+        for var place in places {
+            while let next = branches[place].next[Self.anyWords], all.insert(next).inserted { place = next }
+        }
+        return all
+    }
+}

@@ -1,0 +1,43 @@
+package import WarrenManagementModel
+
+/// The exchanges, bindings and queue names of a broker or of a definitions file: all that is needed to find a ``Route``.
+package struct RoutingTable: Sendable {
+    /// By virtual host and name.
+    package let exchanges: [ObjectID: RoutingExchange]
+    /// The bindings that lead to each queue, without those of the default exchange.
+    package let bindingsToQueue: [QueueID: [BindingInfo]]
+    private let queues: Set<QueueID>
+
+    /// `policies` supplies the alternate exchanges that are set by a policy.
+    package init(queues: [QueueID], exchanges: [ExchangeInfo], bindings: [BindingInfo], policies: PolicyIndex) {
+        let bindings = bindings.filter { !$0.source.isEmpty }
+        let outgoing = Dictionary(grouping: bindings, by: \.sourceID)
+        self.queues = Set(queues)
+        self.exchanges = Dictionary(
+            exchanges.map {
+                ($0.id, RoutingExchange($0, alternate: policies.alternate(of: $0), bindings: outgoing[$0.id] ?? []))
+            }
+        ) { $1 }
+        bindingsToQueue = Dictionary(grouping: bindings.filter { $0.destinationType == .queue }, by: \.destinationID)
+    }
+
+    /// The default exchange always exists.
+    package func hasExchange(_ id: ObjectID) -> Bool { id.name.isEmpty || exchanges[id] != nil }
+
+    /// See ``Route/init(from:keys:limit:exchange:hasQueue:)``.
+    package func route(from start: ObjectID, keys: [RoutingKey]?, limit: Int = .max) -> Route {
+        Route(from: start.name, keys: keys, limit: limit) {
+            exchanges[ObjectID(vhost: start.vhost, name: $0)]
+        } hasQueue: {
+            queues.contains(QueueID(vhost: start.vhost, name: $0))
+        }
+    }
+
+    /// The routing keys with which messages enter a queue; nil stands for keys that cannot be known. A queue without
+    /// bindings gets its messages through the default exchange, by its name.
+    package func keys(into queue: QueueID) -> [String?] {
+        guard let bindings = bindingsToQueue[queue] else { return [queue.name] }
+        var seen: Set<String?> = []
+        return bindings.map { exchanges[$0.sourceID]?.onlyKey(of: $0) }.filter { seen.insert($0).inserted }
+    }
+}

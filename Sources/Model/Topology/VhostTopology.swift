@@ -1,0 +1,191 @@
+package import WarrenManagementModel
+
+/// The queues, exchanges and bindings of one virtual host at one moment.
+package final class VhostTopology: Sendable {
+    /// Queues of other virtual hosts are left out.
+    package let vhost: String
+    private let broker: EndpointCapabilities
+    private let routing: RoutingTable
+    /// With their effective policy definitions.
+    private let queues: [ExactName: QueueInfo]
+
+    /// Applies the policies to the queues and exchanges, as this release of the broker does.
+    package init(
+        vhost: String, on broker: EndpointCapabilities, queues: [QueueInfo], exchanges: [ExchangeInfo],
+        bindings: [BindingInfo], policies: [PolicyInfo]
+    ) {
+        let index = PolicyIndex(policies, on: broker)
+        (self.vhost, self.broker) = (vhost, broker)
+        routing = RoutingTable(queues: queues.map(\.id), exchanges: exchanges, bindings: bindings, policies: index)
+        self.queues = Dictionary(queues.filter { $0.vhost === vhost }.map { ($0.name.exact, index.applied(to: $0)) }) {
+            $1
+        }
+    }
+
+    /// Reads the lists side by side, without statistics.
+    package static func read(_ vhost: String, at endpoint: any Inspecting) async throws(EndpointError) -> VhostTopology
+    {
+        let broker = try await endpoint.capabilities()
+        let (queues, (exchanges, bindings)) = try await concurrently { () throws(EndpointError) in
+            try await endpoint.everyQueue(vhost: vhost)
+        } and: { () throws(EndpointError) in
+            (try await endpoint.everyExchange(vhost: vhost), try await endpoint.bindings(.all(vhost: vhost)))
+        }
+        let needsPolicies =
+            queues.contains { $0.effectivePolicyDefinition == nil } || exchanges.contains { $0.policy != nil }
+        return VhostTopology(
+            vhost: vhost, on: broker, queues: queues, exchanges: exchanges, bindings: bindings,
+            policies: needsPolicies ? try await endpoint.allPolicies(vhost: vhost) : [])
+    }
+
+    /// Whether the user is an administrator, or the broker has no users.
+    package var isAdministrator: Bool { broker.user?.has(.administrator) != false }
+
+    /// Nil if there is no such queue.
+    package func behaviour(of queue: ExactName) -> QueueBehaviour? {
+        queues[queue].map { QueueBehaviour($0, on: broker, in: self) }
+    }
+
+    /// Nil if there is no such exchange, and possibly for the default exchange.
+    package func exchange(_ name: String) -> ExchangeInfo? {
+        routing.exchanges[ObjectID(vhost: vhost, name: name)]?.info
+    }
+
+    /// Nil keys stand for any message.
+    package func route(from exchange: String, keys: [RoutingKey]?) -> Route {
+        routing.route(from: ObjectID(vhost: vhost, name: exchange), keys: keys)
+    }
+
+    /// How the dead letters of a message are affected if it has other keys.
+    package enum DeadLetterChange: Comparable, Sendable {
+        /// They go to the same queues, or the old keys led to none.
+        case none
+        /// They go to other queues, or that cannot be ruled out.
+        case redirected
+        /// They go to more queues than before.
+        case duplicated
+        /// They reach no queue where the old keys reached one.
+        case dropped
+    }
+
+    /// Compares the dead-letter routes of two messages in a queue, through every queue that passes their keys on. If the old
+    /// keys are not known, only a drop can be told.
+    package func deadLetterChange(in start: ExactName, from old: [RoutingKey]?, to new: [RoutingKey])
+        -> DeadLetterChange
+    {
+        var (waiting, seen) = ([start], Set([start]))
+        while let name = waiting.popLast() {
+            guard let queue = behaviour(of: name), let before = queue.deadLetterRoute(keys: old),
+                let after = queue.deadLetterRoute(keys: new), before.keys != after.keys
+            else { continue }
+            if before.route.queues.isEmpty, before.route.isComplete { continue }
+            if after.route.queues.isEmpty, after.route.isComplete { return .dropped }
+            guard old != nil else { continue }
+            if after.route.queues.count > before.route.queues.count { return .duplicated }
+            guard before.route.isComplete, Set(before.route.queues) == Set(after.route.queues),
+                before.route.certainQueues == after.route.certainQueues
+            else { return .redirected }
+            waiting += before.route.queues.filter { seen.insert($0).inserted }
+        }
+        return .none
+    }
+
+    /// Whether a queue's name, as the routing key of a message or as an extra one, can lead its dead letter to other queues
+    /// than its own key would.
+    package func nameMayRedirectDeadLetters(of start: QueueBehaviour) -> Bool {
+        let key = Array(start.queue.name.utf8)
+        var (waiting, seen) = ([start], Set([start.queue.name.exact]))
+        while let queue = waiting.popLast() {
+            guard let (any, keys) = queue.deadLetterRoute(keys: nil), keys == nil else { continue }
+            let named = queue.deadLetterRoute(keys: [key])?.route.queues ?? []
+            if !any.isComplete || !any.isExact && !named.isEmpty && any.queues.count > 1 { return true }
+            waiting += any.queues.filter { seen.insert($0).inserted }.compactMap(behaviour(of:))
+        }
+        return false
+    }
+
+    /// The queues and exchanges from which messages may reach some queues or exchanges, by bindings, as unroutable
+    /// messages or as dead letters. These themselves are included.
+    package func upstream(of names: [String], areQueues: Bool) -> (queues: Set<ExactName>, exchanges: Set<ExactName>) {
+        struct Object: Hashable {
+            @ExactName var name: String
+            var isQueue = false
+        }
+        var sources: [Object: [Object]] = [:]
+        for exchange in routing.exchanges.values where exchange.info.vhost === vhost {
+            let next =
+                exchange.bindings.map { Object(name: $0.destination, isQueue: $0.destinationType == .queue) }
+                + (exchange.alternate.map { [Object(name: $0)] } ?? [])
+            for object in next { sources[object, default: []].append(Object(name: exchange.info.name)) }
+        }
+        for queue in queues.values {
+            let rules = QueueRules(queue)
+            guard let exchange = rules.deadLetterExchange else { continue }
+            let next =
+                exchange.isEmpty ? Object(name: rules.deadLetterKey ?? "", isQueue: true) : Object(name: exchange)
+            sources[next, default: []].append(Object(name: queue.name, isQueue: true))
+        }
+        var waiting = names.map { Object(name: $0, isQueue: areQueues) }
+        var seen = Set(waiting)
+        while let object = waiting.popLast() { waiting += (sources[object] ?? []).filter { seen.insert($0).inserted } }
+        return (Set(seen.filter(\.isQueue).map(\.name.exact)), Set(seen.filter { !$0.isQueue }.map(\.name.exact)))
+    }
+}
+
+extension QueueBehaviour {
+    /// Reads a queue that messages are taken from, with the releases of its members. `topology` is that of its virtual
+    /// host; without it, that is read only if the queue has a dead-letter exchange.
+    package static func read(
+        _ id: QueueID, at endpoint: any Inspecting, in topology: VhostTopology? = nil
+    ) async throws(EndpointError) -> QueueBehaviour {
+        let broker = try await endpoint.capabilities()
+        var queue: QueueInfo
+        if let known = topology?.behaviour(of: id.name.exact) {
+            queue = known.queue
+        } else {
+            queue = try await endpoint.listedQueue(id, withStatistics: false)
+            if queue.effectivePolicyDefinition == nil {
+                queue = PolicyIndex(try await endpoint.allPolicies(vhost: id.vhost), on: broker).applied(to: queue)
+            }
+        }
+        let rules = QueueRules(queue)
+        if queue.consumers == nil, rules.dropsHead || rules.expires != nil || queue.autoDelete == true {
+            queue.consumers = try await endpoint.listedQueue(id, withStatistics: true).consumers
+        }
+        var topology = topology
+        if topology == nil, rules.deadLetterExchange != nil { topology = try await .read(id.vhost, at: endpoint) }
+        return QueueBehaviour(queue, on: broker, nodes: try await members(of: queue, at: endpoint), in: topology)
+    }
+
+    /// The nodes with their releases; none if the queue can only be on the node that answers.
+    private static func members(of queue: QueueInfo, at endpoint: any Inspecting) async throws(EndpointError)
+        -> [NodeInfo]
+    {
+        let broker = try await endpoint.capabilities()
+        guard broker.product == .rabbitMQ, let members = queue.members, queue.type == "quorum" else { return [] }
+        do throws(EndpointError) {
+            let nodes = try await endpoint.nodes()
+            if nodes.count == 1 { return [] }
+            // Without statistics the list has no releases.
+            if nodes.contains(where: { $0.version != nil }) { return nodes }
+        } catch .forbidden {
+            // Listing nodes requires the tag "monitoring". The overview still has the release of one.
+        }
+        let answering = try await endpoint.overview().node
+        return members.map { name in
+            var node = NodeInfo(name: name)
+            if name == answering { node.version = broker.version }
+            return node
+        }
+    }
+}
+
+extension PolicyIndex {
+    /// The queue with its effective policy definition. A list without statistics lacks that, so it is worked out here.
+    package func applied(to queue: QueueInfo) -> QueueInfo {
+        guard queue.effectivePolicyDefinition == nil else { return queue }
+        var queue = queue
+        queue.effectivePolicyDefinition = strictestDefinition(of: queue)
+        return queue
+    }
+}

@@ -1,0 +1,42 @@
+import CWarrenPCRE2
+
+/// Tells PCRE2 which bytes are letters, and their other case. The Erlang of RabbitMQ 3.10 reads a byte above ASCII as
+/// Latin-1, so `^\w` matches "é", whose first byte is that of "Ã". PCRE2's own tables know only ASCII.
+enum CharacterTables {
+    /// Where the parts of the tables begin (pcre2_maketables(3); `pcre2_chartables.c` shows them). The two tables of
+    /// cases and the table of types have a byte for each character. Each of ten classes has a bit for each.
+    private static let (lowerCase, otherCase, classes, types) = (0, 256, 512, 832)
+
+    /// A compile context with the tables. Compiling only reads the context.
+    nonisolated(unsafe) static let latin1: OpaquePointer = {
+        guard let tables = UnsafeMutablePointer(mutating: pcre2_maketables_8(nil)),
+            let context = pcre2_compile_context_create_8(nil)
+        else { preconditionFailure("out of memory") }
+        // `pcre2_maketables` follows the locale of the process, which must not decide what a pattern matches.
+        for byte in 0...255 {
+            let (model, other) = describe(byte)
+            tables[lowerCase + byte] = UInt8(max(byte, other))
+            tables[otherCase + byte] = UInt8(other)
+            tables[types + byte] = tables[types + model]
+            for start in stride(from: classes, to: types, by: 32) {
+                let bit = tables[start + model / 8] >> (model % 8) & 1
+                tables[start + byte / 8] = tables[start + byte / 8] & ~(1 << (byte % 8)) | bit << (byte % 8)
+            }
+        }
+        pcre2_set_character_tables_8(context, tables)
+        return context
+    }()
+
+    /// An ASCII character of the same classes as a byte, and the byte's other case.
+    private static func describe(_ byte: Int) -> (model: Int, otherCase: Int) {
+        let (control, sign, upper, lower) = (0x01, 0x21, 0x5A, 0x7A)
+        return switch byte {
+        case 0x41...0x5A, 0x61...0x7A: (byte, byte ^ 0x20)
+        case ..<0x80: (byte, byte)
+        case ..<0xA0: (control, byte)
+        case 0xAA, 0xB5, 0xBA, 0xDF, 0xFF: (lower, byte)
+        case ..<0xC0, 0xD7, 0xF7: (sign, byte)
+        default: (byte < 0xE0 ? upper : lower, byte ^ 0x20)
+        }
+    }
+}

@@ -1,0 +1,79 @@
+import CWarrenPCRE2
+
+/// Owns the code that PCRE2 compiles from a pattern. Matching only reads the code, so threads can share it.
+final class CompiledPattern: @unchecked Sendable {
+    let code: OpaquePointer
+    /// The text that PCRE2 accepted.
+    let text: String
+    /// The bytes that PCRE2 saves at each point of backtracking. They grow with the number of groups.
+    let frameSize: Int
+
+    /// The errors that depend on a limit, on an option, or on the release of PCRE2.
+    private static let localErrors = [
+        PCRE2_ERROR_PATTERN_TOO_LARGE, PCRE2_ERROR_PARENTHESES_NEST_TOO_DEEP, PCRE2_ERROR_LOOKBEHIND_NOT_FIXED_LENGTH,
+        PCRE2_ERROR_UNKNOWN_UNICODE_PROPERTY, PCRE2_ERROR_BACKSLASH_C_CALLER_DISABLED,
+    ]
+
+    init(_ written: String, options: UInt32) throws(Pattern.Invalid) {
+        guard written.utf8.count <= Pattern.maxLength else {
+            throw Pattern.Invalid(
+                problem: "regular expression is longer than \(Pattern.maxLength) bytes", offset: Pattern.maxLength,
+                isOnlyHere: true)
+        }
+        var bytes = Array(written.utf8)
+        // `Matcher` counts the callouts. `\C` can split a letter, after which a match is undefined (pcre2pattern(3)).
+        let code = try Self.compile(&bytes, options: options | PCRE2_AUTO_CALLOUT | PCRE2_NEVER_BACKSLASH_C)
+        var (heapLimit, frameSize): (UInt32, Int) = (0, 0)
+        // Under a pattern's own heap limit, the result would depend on the memory that earlier matches left behind.
+        guard pcre2_pattern_info_8(code, UInt32(PCRE2_INFO_HEAPLIMIT), &heapLimit) == PCRE2_ERROR_UNSET else {
+            pcre2_code_free_8(code)
+            throw Pattern.Invalid(problem: "(*LIMIT_HEAP) is not supported", offset: 0, isOnlyHere: true)
+        }
+        pcre2_pattern_info_8(code, UInt32(PCRE2_INFO_FRAMESIZE), &frameSize)
+        self.code = code
+        text = String(decoding: bytes, as: UTF8.self)
+        self.frameSize = frameSize
+    }
+
+    deinit { pcre2_code_free_8(code) }
+
+    private static func compile(_ bytes: inout [UInt8], options: UInt32) throws(Pattern.Invalid) -> OpaquePointer {
+        let writtenCount = bytes.count
+        var respelled = 0
+        while true {
+            var (error, offset): (Int32, Int) = (0, 0)
+            // The added zero gives the empty pattern an address.
+            let code = pcre2_compile_8(bytes + [0], bytes.count, options, &error, &offset, CharacterTables.latin1)
+            if let code { return code }
+            respelled += 1
+            // Each respelled character costs another compilation.
+            if respelled <= 32, respell(&bytes, after: error, at: offset) { continue }
+            var words = [UInt8](repeating: 0, count: 256)
+            let count = pcre2_get_error_message_8(error, &words, 256)
+            throw Pattern.Invalid(
+                problem: String(decoding: words.prefix(max(0, Int(count))), as: UTF8.self),
+                offset: max(0, offset - (bytes.count - writtenCount)), isOnlyHere: localErrors.contains(error))
+        }
+    }
+
+    /// RabbitMQ 3.10 has PCRE 8, which takes the hyphen in `[\w-.]` and the letter in `\y` literally. PCRE2 refuses both.
+    /// Definitions and data directories have such patterns, so this escapes the character. Returns false for any other
+    /// error.
+    private static func respell(_ bytes: inout [UInt8], after error: Int32, at offset: Int) -> Bool {
+        // Releases of PCRE2 differ in whether the offset is at the character or behind it.
+        switch error {
+        case PCRE2_ERROR_UNKNOWN_ESCAPE, PCRE2_ERROR_ESCAPE_INVALID_IN_CLASS:
+            guard let slash = bytes.prefix(offset).lastIndex(of: UInt8(ascii: "\\")), slash + 1 < bytes.count,
+                bytes[slash + 1] != UInt8(ascii: "x")
+            else { return false }
+            bytes.replaceSubrange(slash...slash + 1, with: "\\x\(String(bytes[slash + 1], radix: 16))".utf8)
+        case PCRE2_ERROR_CLASS_INVALID_RANGE:
+            guard let hyphen = bytes.prefix(offset + 1).lastIndex(of: UInt8(ascii: "-")) else { return false }
+            let classes = [#"\d"#, #"\D"#, #"\h"#, #"\H"#, #"\s"#, #"\S"#, #"\v"#, #"\V"#, #"\w"#, #"\W"#, ":]"]
+            guard classes.contains(where: { $0.utf8.elementsEqual(bytes[..<hyphen].suffix(2)) }) else { return false }
+            bytes.insert(UInt8(ascii: "\\"), at: hyphen)
+        default: return false
+        }
+        return true
+    }
+}

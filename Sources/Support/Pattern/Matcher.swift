@@ -1,0 +1,53 @@
+import CWarrenPCRE2
+import Synchronization
+
+/// The working memory of one match, and the count of its steps.
+///
+/// PCRE2's own match limit begins anew at each start position in a name, so it does not bound a whole match. Instead,
+/// PCRE2 calls ``step(_:)`` before each item of the pattern (pcre2callout(3), "Automatic callouts").
+final class Matcher: @unchecked Sendable {
+    /// The memory for backtracking in one match, in bytes.
+    private static let maxMemory = 4 << 20
+    /// The matchers that no thread uses. They are kept, so that a match allocates nothing.
+    private static let idle = Mutex<[Matcher]>([])
+
+    private let data = pcre2_match_data_create_8(1, nil)
+    private let context = pcre2_match_context_create_8(nil)
+    private var steps = 0
+    private var limit = 0
+    /// The cost of a step without its item. PCRE2 copies a frame at each point of backtracking.
+    private var baseCost = 1
+
+    private init() {
+        precondition(data != nil && context != nil, "out of memory")
+        // The depth limit and the count of steps end a match before these two, which replace the system's defaults.
+        pcre2_set_heap_limit_8(context, UInt32(2 * Self.maxMemory / 1024))
+        pcre2_set_match_limit_8(context, UInt32(4 * Pattern.maxSteps))
+        pcre2_set_callout_8(
+            context,
+            { block, matcher in
+                guard let block, let matcher else { return PCRE2_ERROR_CALLOUT }
+                return Unmanaged<Matcher>.fromOpaque(matcher).takeUnretainedValue().step(block)
+            }, Unmanaged.passUnretained(self).toOpaque())
+    }
+
+    /// Matches a name in at most `limit` steps. The answer is nil if a limit was reached.
+    static func match(_ pattern: CompiledPattern, in name: String, limit: Int) -> (answer: Bool?, steps: Int) {
+        let matcher = idle.withLock { $0.popLast() } ?? Matcher()
+        defer { idle.withLock { $0.append(matcher) } }
+        (matcher.steps, matcher.limit, matcher.baseCost) = (0, limit, 1 + pattern.frameSize / 512)
+        // Unlike the heap limit, the depth limit does not depend on the memory that earlier matches left behind.
+        pcre2_set_depth_limit_8(matcher.context, UInt32(Self.maxMemory / pattern.frameSize))
+        let result = withExtendedLifetime(pattern) {
+            pcre2_match_8(pattern.code, name, name.utf8.count, 0, 0, matcher.data, matcher.context)
+        }
+        return (result >= 0 ? true : result == PCRE2_ERROR_NOMATCH ? false : nil, matcher.steps)
+    }
+
+    private func step(_ block: UnsafeMutablePointer<pcre2_callout_block_8>) -> Int32 {
+        // One item, such as a long class with a star, may be compared with the whole rest of the name.
+        let rest = block.pointee.subject_length - block.pointee.current_position
+        steps += baseCost + block.pointee.next_item_length * rest / 1024
+        return steps > limit ? PCRE2_ERROR_CALLOUT : 0
+    }
+}

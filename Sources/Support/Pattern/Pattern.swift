@@ -1,0 +1,121 @@
+import CWarrenPCRE2
+
+/// A regular expression that a user wrote, read by PCRE2 as RabbitMQ reads it: it matches anywhere in the bytes of a
+/// name.
+///
+/// ```swift
+/// let pattern = try Pattern(#"(?<!\.dlq)$"#)
+/// try pattern.matches("orders")       // true
+/// ```
+///
+/// PCRE2 backtracks, so a match can take exponential time. A match therefore ends with ``LimitReached`` after
+/// ``maxSteps``. The limit counts steps and not time: the same pattern and name always give the same result.
+package struct Pattern: Hashable, Sendable {
+    /// The longest pattern, in bytes.
+    package static let maxLength = 4096
+    /// The most steps of one match. They take up to about ten milliseconds.
+    package static let maxSteps = 200_000
+
+    /// How a pattern compares.
+    package struct Options: OptionSet, Hashable, Sendable {
+        /// PCRE2's bits.
+        package let rawValue: UInt32
+
+        /// The options that PCRE2's bits stand for.
+        package init(rawValue: UInt32) { self.rawValue = rawValue }
+
+        /// As `(?i)`.
+        package static let ignoresCase = Options(rawValue: PCRE2_CASELESS)
+        /// As `(*UTF)`: a dot takes a whole letter instead of one byte, and all letters have a case.
+        package static let unicode = Options(rawValue: PCRE2_UTF)
+    }
+
+    /// Why a text is refused as a pattern.
+    package struct Invalid: Error, Hashable, Sendable, CustomStringConvertible {
+        /// In PCRE2's words.
+        package let problem: String
+        /// In bytes from the start of the text.
+        package let offset: Int
+        /// Whether another broker may accept the text: it has other limits, or another release of PCRE2.
+        package let isOnlyHere: Bool
+
+        /// "missing closing parenthesis at byte 1"
+        package var description: String { "\(problem) at byte \(offset)" }
+    }
+
+    /// A match has ended without an answer.
+    package struct LimitReached: Error, Hashable, Sendable, CustomStringConvertible {
+        /// The pattern as it was written.
+        package let pattern: String
+        /// The name that the pattern was matched against.
+        package let name: String
+
+        /// A clause that names both.
+        package var description: String { "the pattern '\(pattern)' reached the limit of matching on '\(name)'" }
+    }
+
+    /// The steps that the matches of one task share, such as those that filter a list. Without a budget, many matches
+    /// just below the limit would add up to minutes.
+    package struct Budget: Sendable {
+        /// Each match adds so many steps, so that a usual pattern is enough for a list of any length.
+        private static let stepsPerMatch = 2_000
+
+        /// The steps of all matches so far.
+        package private(set) var spent = 0
+        private var granted: Int
+
+        /// The default takes some tenths of a second.
+        package init(steps: Int = 50 * Pattern.maxSteps) { granted = steps }
+
+        /// Runs one match, which gets its limit and returns the steps that it took.
+        fileprivate mutating func spend(_ match: (_ limit: Int) -> Int) {
+            granted += Self.stepsPerMatch
+            let limit = min(Pattern.maxSteps, granted - spent)
+            spent += min(limit, match(limit))
+        }
+    }
+
+    /// The pattern as it was written.
+    package let text: String
+    private let options: Options
+    private let compiled: CompiledPattern
+
+    /// Compiles a pattern.
+    /// - Throws: If the text is no regular expression, or is longer than ``maxLength``.
+    package init(_ text: String, _ options: Options = []) throws(Invalid) {
+        self.text = text
+        self.options = options
+        compiled = try CompiledPattern(text, options: options.rawValue)
+    }
+
+    /// The pattern in a spelling that old and new releases of RabbitMQ accept.
+    package var portableText: String { compiled.text }
+
+    /// Whether the pattern matches anywhere in a name.
+    /// - Throws: If the match needs more than ``maxSteps``.
+    package func matches(_ name: String) throws(LimitReached) -> Bool {
+        var budget = Budget()
+        return try matches(name, budget: &budget)
+    }
+
+    /// Whether the pattern matches anywhere in one of many names.
+    /// - Throws: If the match needs more than ``maxSteps``, or more than the budget has left.
+    package func matches(_ name: String, budget: inout Budget) throws(LimitReached) -> Bool {
+        var answer: Bool?
+        budget.spend { limit in
+            let result = Matcher.match(compiled, in: name, limit: limit)
+            answer = result.answer
+            return result.steps
+        }
+        guard let answer else { throw LimitReached(pattern: text, name: name) }
+        return answer
+    }
+
+    /// Whether both have the same bytes and options.
+    package static func == (left: Pattern, right: Pattern) -> Bool {
+        left.text.utf8.elementsEqual(right.text.utf8) && left.options == right.options
+    }
+
+    /// Feeds the text to a hasher.
+    package func hash(into hasher: inout Hasher) { hasher.combine(text) }
+}

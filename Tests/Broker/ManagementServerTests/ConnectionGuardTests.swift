@@ -1,0 +1,43 @@
+import NIOCore
+import NIOEmbedded
+import NIOHTTP1
+import Testing
+
+@testable import WarrenManagementServer
+
+@Suite struct ConnectionGuardTests {
+    enum Event: Sendable {
+        case headers, endOfBody, answer, silence, stop, stopDelay
+    }
+
+    @Test(
+        "a connection stays open until the last of these events, and is closed by it",
+        arguments: [
+            [Event.silence],
+            [.headers, .silence],
+            [.headers, .endOfBody, .answer, .silence],
+            [.headers, .endOfBody, .silence, .silence],
+            [.headers, .endOfBody, .headers, .endOfBody, .silence, .answer, .silence, .silence],
+            [.stop],
+            [.headers, .stop, .stopDelay],
+            [.headers, .stop, .endOfBody, .answer],
+            [.headers, .endOfBody, .headers, .endOfBody, .stop, .answer, .answer],
+        ])
+    func closes(events: [Event]) throws {
+        let channel = EmbeddedChannel(handler: ConnectionGuard())
+        channel.connect(to: try SocketAddress(ipAddress: "127.0.0.1", port: 1), promise: nil)
+        for event in events {
+            #expect(channel.isActive, "before \(event)")
+            switch event {
+            case .headers:
+                try channel.writeInbound(HTTPServerRequestPart.head(.init(version: .http1_1, method: .PUT, uri: "/")))
+            case .endOfBody: try channel.writeInbound(HTTPServerRequestPart.end(nil))
+            case .answer: try channel.writeOutbound(HTTPServerResponsePart.end(nil))
+            case .silence: channel.pipeline.fireUserInboundEventTriggered(IdleStateHandler.IdleStateEvent.all)
+            case .stopDelay: channel.embeddedEventLoop.advanceTime(by: ConnectionGuard.stopDelay)
+            case .stop: channel.pipeline.fireUserInboundEventTriggered(ChannelShouldQuiesceEvent())
+            }
+        }
+        #expect(!channel.isActive)
+    }
+}

@@ -1,0 +1,21 @@
+import WarrenManagementModel
+
+/// A management API that cannot be reached.
+struct SilentEndpoint: Inspecting {
+    let address = "http://mq.example:15672"
+    private var silence: EndpointError { .unreachable(address, reason: "connection refused") }
+
+    func capabilities() throws(EndpointError) -> EndpointCapabilities { throw silence }
+    func overview() throws(EndpointError) -> Overview { throw silence }
+    func nodes() throws(EndpointError) -> [NodeInfo] { throw silence }
+    func queues(_ request: QueuePageRequest) throws(EndpointError) -> Page<QueueInfo> { throw silence }
+    func queue(vhost: String, name: String) throws(EndpointError) -> QueueInfo { throw silence }
+    func exchanges(_ request: ListRequest) throws(EndpointError) -> Page<ExchangeInfo> { throw silence }
+    func bindings(_ scope: BindingScope) throws(EndpointError) -> [BindingInfo] { throw silence }
+    func connections(_ request: ListRequest) throws(EndpointError) -> Page<ConnectionInfo> { throw silence }
+    func channels(_ request: ListRequest) throws(EndpointError) -> Page<ChannelInfo> { throw silence }
+    func channel(name: String) throws(EndpointError) -> ChannelInfo { throw silence }
+    func consumers(vhost: String?) throws(EndpointError) -> [ConsumerInfo] { throw silence }
+    func vhosts() throws(EndpointError) -> [VhostInfo] { throw silence }
+    func policies(vhost: String?) throws(EndpointError) -> [PolicyInfo] { throw silence }
+}

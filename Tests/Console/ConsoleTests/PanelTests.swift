@@ -1,0 +1,69 @@
+import Testing
+import WarrenMonitor
+import WarrenTerminal
+
+@testable import WarrenConsoleApp
+
+/// A panel with a state of its own, of which the console knows nothing.
+private struct CounterPanel: Panel {
+    static let title = PanelTitle(name: "counter", tab: "Counter", summary: "counts")
+    private var count = 0
+
+    static func perform(_ action: Action, _ state: inout ConsoleState) -> [Effect]? {
+        state[Self.self].count += 1
+        return []
+    }
+
+    static func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
+        canvas.put("count \(state[Self.self].count) and more than fits", .text, column: 0, row: 0)
+    }
+}
+
+extension ConsoleState {
+    /// The lines of a frame in which some panels are drawn.
+    fileprivate func lines(_ size: Size, _ boxes: [(PanelID, Rect)]) -> [String] {
+        var canvas = Canvas(size, theme: theme)
+        for (panel, area) in boxes { draw(panel, in: area, &canvas) }
+        return (0..<size.rows).map(canvas.frame.line)
+    }
+}
+
+@Test("two panels side by side in one frame look as each does on a screen of its own")
+func twoPanelsShareAFrame() throws {
+    let queues = try Fixture.console(monitor: Fixture.objects(), panel: .queues)
+    let nodes = try Fixture.console(columns: 60, monitor: Fixture.objects(), panel: .nodes)
+    let (left, right) = (
+        Rect(column: 0, row: 1, columns: 80, rows: 20), Rect(column: 80, row: 1, columns: 60, rows: 20)
+    )
+    let lines = queues.lines(Size(columns: 140, rows: 22), [(.nodes, right), (.queues, left)])
+    let (first, second) = (queues.render(), nodes.render())
+    let alone = (2..<22).map { first.line($0) + second.line($0) }
+    #expect(lines == [""] + alone + [""])
+    #expect(lines[3].contains("invoices") && lines[3].contains("rabbit@mq-1"))
+}
+
+@Test("a panel keeps a state of its own, which a copy of the console does not share, and stays inside its area")
+func panelOwnsItsState() throws {
+    let before = try Fixture.console()
+    var after = before
+    _ = CounterPanel.perform(.down, &after)
+    let box = (PanelID(CounterPanel.self), Rect(column: 2, row: 1, columns: 7, rows: 1))
+    #expect(after.lines(Size(columns: 40, rows: 2), [box]) == ["", "  count 1"])
+    #expect(before.lines(Size(columns: 40, rows: 2), [box]) == ["", "  count 0"])
+}
+
+@Test("every panel and its open object draw into an area of any size, and not outside it", arguments: PanelID.all)
+func panelFitsAnyArea(panel: PanelID) throws {
+    let start =
+        panel == .failover
+        ? try FailoverFixture.console() : try Fixture.console(monitor: Fixture.objects(), panel: panel)
+    var opened = start
+    _ = opened.press([.enter])
+    for state in [start, opened] {
+        for (columns, rows) in [(0, 0), (1, 1), (0, 9), (30, 1), (26, 2), (12, 5), (3, 31)] {
+            let area = Rect(column: 1, row: 1, columns: columns, rows: rows)
+            let lines = state.lines(Size(columns: 40, rows: rows + 2), [(panel, area)])
+            #expect(lines.first == "" && lines.last == "" && lines.allSatisfy { TextWidth.of($0) <= columns + 1 })
+        }
+    }
+}

@@ -1,0 +1,242 @@
+import Testing
+import WarrenManagementModel
+import WarrenTerminal
+
+@testable import WarrenConsoleApp
+@testable import WarrenMonitor
+
+/// What the dialogs say on topologies that `SideEffectPropertyTests` cannot build or judge: plugins, missing figures,
+/// and harm that shows later.
+struct SideEffectTests {
+    /// A RabbitMQ with one vhost.
+    private struct Broker: Inspecting {
+        let address = "http://mq.example:15672"
+        var queueList: [QueueInfo] = []
+        /// What the statistics still say of a queue, where that differs from the list without them.
+        var lateStatistics: [QueueInfo] = []
+        var exchangeList: [ExchangeInfo] = []
+        var bindingList: [BindingInfo] = []
+        var policyList: [PolicyInfo] = []
+        /// Nil with the statistics switched off.
+        var consumerList: [ConsumerInfo]? = []
+
+        func capabilities() -> EndpointCapabilities {
+            EndpointCapabilities(product: .rabbitMQ, version: "4.3.6", hasPolicies: true)
+        }
+        func overview() -> Overview { Overview() }
+        func nodes() -> [NodeInfo] { [] }
+        func queues(_ request: QueuePageRequest) -> Page<QueueInfo> { Page(whole: queueList) }
+        func queue(vhost: String, name: String) throws(EndpointError) -> QueueInfo {
+            guard let queue = (lateStatistics + queueList).first(where: { $0.name == name }) else {
+                throw .notFound(name)
+            }
+            return queue
+        }
+        func exchanges(_ request: ListRequest) -> Page<ExchangeInfo> { Page(whole: exchangeList) }
+        func bindings(_ scope: BindingScope) -> [BindingInfo] {
+            bindingList.filter { [.all(vhost: "/"), .fromExchange($0.sourceID), $0.destinationScope].contains(scope) }
+        }
+        func connections(_ request: ListRequest) -> Page<ConnectionInfo> {
+            var connection = ConnectionInfo(name: "client")
+            connection.vhost = "/"
+            return Page(whole: [connection])
+        }
+        func channels(_ request: ListRequest) -> Page<ChannelInfo> { Page(whole: []) }
+        func channel(name: String) throws(EndpointError) -> ChannelInfo { throw .notFound(name) }
+        func consumers(vhost: String?) throws(EndpointError) -> [ConsumerInfo] {
+            guard let consumerList else { throw .refused("the list of consumers", reason: "statistics are disabled") }
+            return consumerList
+        }
+        func vhosts() -> [VhostInfo] { [] }
+        func policies(vhost: String?) -> [PolicyInfo] { policyList }
+
+        /// The sentences that the confirmation of a change has for its side effects.
+        func says(_ mutation: Mutation) async throws -> [String] {
+            try await mutation.readAnew(self).get().effects.sentences
+        }
+    }
+
+    private func id(_ name: String) -> ObjectID { ObjectID(vhost: "/", name: name) }
+
+    private func queue(_ name: String, ready: Int = 20, _ change: (inout QueueInfo) -> Void = { _ in }) -> QueueInfo {
+        var queue = Fixture.queue(name, "classic", ready: ready, unacked: 0, rates: (0, 0, 0), consumers: 0)
+        change(&queue)
+        return queue
+    }
+
+    private func exchange(_ name: String, _ type: String = "fanout", autoDelete: Bool = false) -> ExchangeInfo {
+        var exchange = ExchangeInfo(vhost: "/", name: name)
+        (exchange.type, exchange.autoDelete) = (type, autoDelete)
+        return exchange
+    }
+
+    private func deletion(_ name: String) -> Mutation { .deleteQueue(id(name), ifEmpty: false, ifUnused: false) }
+
+    private func policy(named name: String = "cap", priority: Int = 0, _ definition: [String: JSONValue]) -> PolicyInfo
+    {
+        PolicyInfo(vhost: "/", name: name, pattern: "^jobs", priority: priority, definition: definition)
+    }
+
+    @Test("closing a connection names its exclusive queues, and those of which the broker does not name the owner")
+    func exclusiveQueues() async throws {
+        let broker = Broker(
+            queueList: [("own", "client"), ("foreign", "other"), ("new", nil)].map { (name, owner: String?) in
+                queue(name) { ($0.exclusive, $0.owner) = (true, owner.map(QueueFields.Owner.init(name:))) }
+            } + [queue("temporary") { $0.autoDelete = true }], consumerList: nil)
+        #expect(
+            try await broker.says(.closeConnection("client", reason: "")) == [
+                "Also deletes 1 exclusive queue with 20 messages: own.",
+                "May delete exclusive queues whose owner the broker does not name: new.",
+                "May delete auto-delete queues whose consumers the broker does not name: temporary.",
+            ])
+    }
+
+    @Test("a long chain of auto-delete exchanges goes with its last queue, and the undo brings it back")
+    func chain() async throws {
+        let names = (0..<12).map { "x\($0)" }
+        let broker = Broker(
+            queueList: [queue("jobs")], exchangeList: names.map { exchange($0, autoDelete: true) },
+            bindingList: [BindingInfo(vhost: "/", source: "x0", destination: "jobs")]
+                + zip(names, names.dropFirst()).map {
+                    BindingInfo(vhost: "/", source: $1, destination: $0, destinationType: .exchange)
+                })
+        #expect(
+            try await broker.says(deletion("jobs")).first
+                == "Also deletes 12 auto-delete exchanges: x0, x1, x2, x3, x4 and 7 more.")
+        #expect(try await deletion("jobs").readAnew(broker).get().undo?.steps.count == 25)
+    }
+
+    @Test("removing one of two bindings of a consistent-hash exchange says that the queue gets nothing more")
+    func consistentHash() async throws {
+        let bindings = [("jobs", "1"), ("jobs", "2"), ("other", "1")].map {
+            BindingInfo(vhost: "/", source: "ring", destination: $0, routingKey: $1)
+        }
+        let broker = Broker(exchangeList: [exchange("ring", "x-consistent-hash")], bindingList: bindings)
+        #expect(try await broker.says(.unbind(bindings[0])).first?.hasPrefix("jobs gets no more messages") == true)
+        #expect(try await broker.says(.unbind(bindings[2])).isEmpty)
+    }
+
+    @Test("deleting or unbinding a partition names its super stream")
+    func superStream() async throws {
+        let binding = BindingInfo(
+            vhost: "/", source: "orders", destination: "orders-0", arguments: ["x-stream-partition-order": 0])
+        let broker = Broker(
+            queueList: [queue("orders-0") { $0.type = "stream" }], exchangeList: [exchange("orders", "direct")],
+            bindingList: [binding])
+        for mutation in [deletion("orders-0"), .unbind(binding), .deleteExchange(id("orders"))] {
+            let first = try await broker.says(mutation).first
+            #expect(first?.hasPrefix("The super stream orders loses partitions: orders-0.") == true)
+        }
+    }
+
+    @Test("deleting an exchange names the queues and exchanges that still send to it")
+    func orphans() async throws {
+        var front = exchange("front")
+        front.arguments = ["alternate-exchange": "rest"]
+        let broker = Broker(
+            queueList: [queue("jobs") { $0.effectivePolicyDefinition = ["dead-letter-exchange": "rest"] }],
+            exchangeList: [front, exchange("rest")])
+        #expect(
+            try await broker.says(.deleteExchange(id("rest"))) == [
+                "Queues lose their dead-letter exchange, and their dead letters with it: jobs.",
+                "Exchanges lose their alternate exchange, and drop unroutable messages: front.",
+            ])
+    }
+
+    @Test("a publish follows the policy that holds now, while the statistics still name the former one")
+    func lateStatistics() async throws {
+        let (free, full) = (
+            queue("jobs") { $0.effectivePolicyDefinition = [:] },
+            queue("jobs") { ($0.policy, $0.effectivePolicyDefinition) = ("cap", ["max-length": 20]) }
+        )
+        let publish = Mutation.publish(id(""), OutgoingMessage(routingKey: "jobs", payload: []))
+        let drop = ["A length limit drops 1 message, the oldest of jobs."]
+        #expect(try await Broker(queueList: [free], lateStatistics: [full]).says(publish) == [])
+        #expect(try await Broker(queueList: [full], lateStatistics: [free]).says(publish) == drop)
+        // Without statistics RabbitMQ 3.10 names neither the settings nor the operator policy.
+        var limit = policy(["max-length": 20])
+        limit.isOperator = true
+        let old = Broker(queueList: [queue("jobs")], lateStatistics: [free], policyList: [limit])
+        #expect(try await old.says(publish) == drop)
+    }
+
+    @Test("a policy says what it drops, what expires, and which policy it replaces")
+    func policies() async throws {
+        var broker = Broker(queueList: [queue("jobs") { $0.messageBytesReady = 2_000 }, queue("other")])
+        let said: [([String: JSONValue], [String])] = [
+            (["max-length": 20], []),
+            (["max-length": 5], ["A length limit drops 15 messages, the oldest of jobs."]),
+            (["max-length-bytes": 500], ["A length limit drops about 15 messages, the oldest of jobs."]),
+            (["message-ttl": 60_000], ["Messages expire after 60s in jobs."]),
+            (["expires": 60_000], ["Queues are deleted with their messages after 60s without use: jobs."]),
+            (
+                ["max-length": 5, "dead-letter-exchange": "missing"],
+                ["A length limit drops 15 messages, the oldest of jobs."]
+            ),
+        ]
+        for (definition, sentences) in said {
+            #expect(try await broker.says(.setPolicy(policy(definition))) == sentences)
+        }
+        broker.policyList = [policy(named: "old", ["dead-letter-exchange": "dead"])]
+        #expect(
+            try await broker.says(.setPolicy(policy(priority: 1, ["max-length": 99])))
+                == ["The settings of the policy old end for jobs."])
+    }
+
+    @Test("a form whose change has side effects leads to a confirmation, and sends nothing before")
+    func formAsks() throws {
+        var state = try Fixture.console(monitor: Fixture.objects())
+        let asked = state.press(["P", .enter, .enter])
+        let effects = state.answer(asked, with: SideEffects(overflows: [id("invoices"): .init(count: 1)]))
+        #expect(!(asked + effects).contains { if case .perform = $0 { true } else { false } })
+        #expect(state.render().text.contains("A length limit drops 1 message, the oldest of invoices."))
+        #expect(state.press([.tab, .enter]).contains { if case .perform = $0 { true } else { false } })
+    }
+
+    @Test("no to the side effects of a form brings the form back with what was typed")
+    func formComesBack() throws {
+        var state = try Fixture.console(monitor: Fixture.objects())
+        _ = state.press(["P"])
+        state.enter(text: "typed")
+        let typed = try #require(state.form).fields.map(\.text)
+        let asked = state.press([.enter, .enter])
+        _ = state.answer(asked, with: SideEffects(overflows: [id("invoices"): .init(count: 1)]))
+        #expect(state.form == nil && state.press([.escape]).isEmpty)
+        #expect(state.form?.fields.map(\.text) == typed && typed.contains { $0.contains("typed") })
+        #expect(state.press([.escape]).isEmpty && state.dialog == nil)
+    }
+
+    @Test("marked queues are not deleted before their common side effects are on the screen")
+    func marked() throws {
+        var state = try Fixture.console(monitor: Fixture.objects())
+        let asked = state.press(["j", " ", " ", .control("d")])
+        #expect(state.press([.tab, .enter]).isEmpty)
+        _ = state.answer(asked, with: SideEffects(exchanges: [exchange("events")]))
+        #expect(state.render().text.contains("Also deletes 1 auto-delete exchange: events."))
+        #expect(state.press([.enter]).contains(.perform(deletion("orders.eu"))))
+    }
+
+    @Test("a screen that is too low for all sentences says how many lines are missing")
+    func lowScreen() throws {
+        var state = try Fixture.console(columns: 60, rows: 10, monitor: Fixture.objects())
+        let effects = SideEffects(warnings: [.deadLettersLost: ["a"], .alternateLost: ["b"], .retention: ["c"]])
+        let asked = state.press([.control("d")])
+        _ = state.answer(asked, with: effects)
+        #expect(state.render().text.contains(" 3 more: pgdn "))
+    }
+
+    @Test("a protected queue or vhost cannot be deleted, and the key says why")
+    func protection() async throws {
+        let protected = queue("jobs") { $0.isProtected = true }
+        var state = try Fixture.console(monitor: Fixture.monitor(queues: [protected]))
+        _ = state.press([.control("d")])
+        #expect(state.dialog == nil && state.status?.text.contains("the queue is protected") == true)
+        await #expect(throws: EndpointError.self) { try await Broker(queueList: [protected]).says(deletion("jobs")) }
+
+        var vhost = VhostInfo(name: "shop")
+        vhost.isProtected = true
+        let monitor = Fixture.monitor { $0[.listedVhosts] = Sample(value: [ListedVhost(info: vhost)]) }
+        state = try Fixture.console(monitor: monitor, panel: .vhosts)
+        #expect(state.refusal(of: .deleteVhost)?.hasPrefix("the vhost is protected from deletion") == true)
+    }
+}

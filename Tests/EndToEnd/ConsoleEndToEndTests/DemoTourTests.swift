@@ -1,0 +1,62 @@
+import Foundation
+import Testing
+import WarrenTestSupport
+
+@Suite("the demo's tour in a terminal", .integration, .ownThread, .timeLimit(.minutes(30)))
+struct DemoTourTests {
+    /// The names that tmux has for the keys of the tour.
+    private static let keys = [
+        "enter": "Enter", "tab": "Tab", "space": "Space", "esc": "Escape", "↓": "Down", "↑": "Up",
+    ]
+
+    /// The tour's line, the selected row or field, the choices and the focused button.
+    private static func focus(on screen: [String]) -> [Substring] {
+        screen.joined(separator: "\n").matches(of: /Tour.*|│>[✖▲ ]*\S+|‹ .*? ›|\[ \w+ \]/).map { $0.output }
+    }
+
+    @Test("at 80x24 a user who presses the keys that it names repairs the shop, and sees a node crash and return")
+    func tour() async throws {
+        let terminal = try await TmuxSession([Repository.warren, "demo"])
+        try await terminal.wait(forText: "Tour 1/6")
+        var steps: [Substring] = []
+        var last = ""
+        do {
+            try await eventually("the end of the tour", within: patience * 4) { () -> Bool? in
+                let screen = try terminal.screen()
+                last = screen.joined(separator: "\n")
+                if last.contains("Tour done") { return true }
+                guard let found = last.firstMatch(of: /Tour (\d)\/6: .*: (?:press (\S+)|type a name)/) else {
+                    return nil
+                }
+                if steps.last != found.1 { steps.append(found.1) }
+                // A dialog ignores keys in its first moments.
+                try await Task.sleep(for: .milliseconds(400))
+                let before = Self.focus(on: try terminal.screen())
+                try terminal.press(found.2.map { Self.keys[String($0)] ?? String($0) } ?? "t")
+                // Two rows may begin alike. If a late screen gets a key too many, the tour leads back.
+                do {
+                    try await terminal.wait(for: "the key's effect", within: .seconds(10)) {
+                        Self.focus(on: $0) != before
+                    }
+                } catch is DeadlinePassed {}
+                return nil
+            }
+        } catch let passed as DeadlinePassed {
+            throw DeadlinePassed(what: passed.what, deadline: passed.deadline, seen: last)
+        }
+        #expect(steps == ["1", "2", "3", "4", "5", "6"])
+        try terminal.press("7")
+        try await terminal.wait(for: "the shop's own count") { screen in
+            screen.contains { $0.contains("LOST 0") }
+        }
+        // The queues that had a problem keep no message waiting.
+        try terminal.press("2")
+        try terminal.type("/ready<50")
+        try terminal.press("Enter")
+        try await terminal.wait(for: "the repaired queues to be short") { screen in
+            ["invoices", "payments", "orders.eu.dlq"].allSatisfy { name in screen.contains { $0.contains(name + "  ") }
+            }
+                && screen.contains { $0.contains("ready<50") }
+        }
+    }
+}

@@ -1,0 +1,54 @@
+import Testing
+import WarrenAMQPClient
+import WarrenManagementModel
+import WarrenMessages
+import WarrenMonitor
+import WarrenTerminal
+import WarrenTestSupport
+
+@testable import WarrenConsoleApp
+
+/// A RabbitMQ with more queues than one page holds.
+@Suite("many queues on a real broker", .integration, .ownThread)
+struct ManyQueuesTests {
+    @Test(
+        "queues are counted by Prometheus, filtered in the console and purged, and the chart begins with the past",
+        arguments: RabbitMQRelease.available(.v4_3))
+    func counted(_ release: RabbitMQRelease) async throws {
+        let broker = try await TestBroker.rabbitMQ(release, plugins: ["rabbitmq_prometheus"])
+        let odd = #"say "hi" \ grüße"#
+        let script = """
+            import pika, sys
+            with pika.BlockingConnection(pika.URLParameters(sys.argv[1])) as connection:
+                channel = connection.channel()
+                for name in [sys.argv[2]] + [f"q{number}" for number in range(520)]:
+                    channel.queue_declare(name, durable=True)
+                for _ in range(7):
+                    channel.basic_publish("", sys.argv[2], b"x")
+            """
+        _ = try Command.output([Repository.python, "-c", script, Clients.patient(broker.uri), odd])
+        let uri = try AMQPURI(broker.uri)
+        let headless = try HeadlessConsole(try #require(broker.managementURL), mover: MessageMover { () in [uri] })
+        await #expect(throws: Never.self) { try await purge(odd, at: headless) }
+        await headless.close()
+        #expect(try Clients.look(at: odd, at: broker.uri).ready == 0)
+    }
+
+    private func purge(_ name: String, at headless: HeadlessConsole) async throws {
+        await headless.press(["2", "/"] + "~^say ready=7".map(Key.character) + [.enter])
+        try await headless.wait(for: "the row with its counts and its state") { state in
+            state.queues.rows.map(\.ref.name) == [name] && state.queues.rows[0].queue?.state != nil
+                && state.render().text.contains("1 of 521 queues")
+        }
+        #expect(headless.state.monitor.counted?.counts.source == .prometheus(nodes: ["warrentest@localhost"]))
+        await headless.press([" ", "p"])
+        try await headless.answer { dialog in
+            if let bulk = dialog as? BulkDialog, bulk.focus == .confirm { .enter } else { .tab }
+        }
+        // Only now: a broker that has just started has no samples yet.
+        await headless.press(["1"])
+        try await headless.wait(for: "samples from before the console started") {
+            $0.monitor.history.overview.contains { $0.time < .seconds(-2) }
+        }
+    }
+}

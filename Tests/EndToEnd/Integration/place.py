@@ -1,0 +1,79 @@
+import json
+import sys
+import uuid
+
+import pika
+
+from brokers import HERE, eventually, output, run, tethered
+from terminal import Console
+
+
+class Place:
+    """A vhost of its own on a broker, and a folder for the files of `warren`."""
+
+    def __init__(self, broker, binary, folder):
+        self.broker, self.binary, self.folder, self.vhost = broker, binary, folder, f"messages-{uuid.uuid4().hex[:8]}"
+        assert broker.api("PUT", f"vhosts/{self.vhost}", {})[0] < 300
+        assert broker.api("PUT", f"permissions/{self.vhost}/guest", dict.fromkeys(["configure", "write", "read"], ".*"))[0] < 300
+        self.uri = broker.uri(self.vhost)
+        self.connection = pika.BlockingConnection(pika.URLParameters(f"{self.uri}?heartbeat=0&socket_timeout=60&stack_timeout=60"))
+        self.channel = self.connection.channel()
+        self.environment = {"XDG_CONFIG_HOME": folder, "XDG_STATE_HOME": folder}
+        (folder / "warren").mkdir(exist_ok=True)
+        self.configure(url=broker.url(), vhost=self.vhost)
+
+    def configure(self, **settings):
+        """Changes the context, which has the name of the vhost."""
+        file = self.folder / "warren/config.yaml"
+        config = json.loads(file.read_text()) if file.exists() else {"contexts": {}}
+        config["contexts"].setdefault(self.vhost, {}).update(settings)
+        file.write_text(json.dumps(config))
+
+    def close(self):
+        self.connection.close()
+        self.broker.api("DELETE", f"vhosts/{self.vhost}")
+
+    def declare(self, queue, kind, **arguments):
+        named = {"x-" + name.replace("_", "-"): value for name, value in arguments.items()}
+        self.channel.queue_declare(queue, durable=True, arguments={"x-queue-type": kind, **named})
+
+    def ready(self, queue):
+        return self.channel.queue_declare(queue, passive=True).method.message_count
+
+    def wait(self, queue, count):
+        eventually(lambda: self.ready(queue) == count, f"{count} ready in {queue}")
+
+    def read(self, queue, count, then):
+        """The properties of each message by its body, without the broker's counters. `then` settles them all."""
+        self.wait(queue, count)
+        found, channel = {}, self.connection.channel()
+        channel.basic_qos(prefetch_count=count)
+        for number, (_, properties, body) in enumerate(channel.consume(queue), 1):
+            for counter in "x-delivery-count", "x-acquired-count":
+                (properties.headers or {}).pop(counter, None)
+            found[body] = vars(properties)
+            if number == count:
+                break
+        channel.basic_cancel(channel.consumer_tags[0])
+        channel.basic_ack(0, multiple=True) if then == "ack" else channel.basic_nack(0, multiple=True, requeue=then == "requeue")
+        channel.queue_declare(queue, passive=True)
+        channel.close()
+        return found
+
+    def values(self, option, queue, count):
+        """Publishes or checks messages with headers of every type."""
+        return output(sys.executable, HERE.parents[1] / "Support/TestSupport/scripts/values.py", "--uri", self.uri, option, queue, "--count", count, seconds=600)
+
+    def command(self, *words):
+        return tethered([self.binary, "messages", *words, "--context", self.vhost], self.environment)
+
+    def messages(self, *words, before=()):
+        return run(*before, *self.command(*words), seconds=600)
+
+    def console(self, queue, **variables):
+        """A console in which the queue is open."""
+        console = Console(self.folder, "env", *(f"{name}={value}" for name, value in variables.items()), self.binary, "--context", self.vhost)
+        console.press("2")
+        console.expect(queue)
+        console.press(f":queues {queue}\r")
+        return console

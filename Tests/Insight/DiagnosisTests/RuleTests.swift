@@ -1,0 +1,427 @@
+import Testing
+import WarrenDiagnosis
+import WarrenManagementModel
+
+/// An application, with the one alarm that it must raise, or none. The alarm begins once and lasts.
+struct Situation: Sendable, CustomTestStringConvertible {
+    let testDescription: String
+    let alarm: String?
+    let words: String
+    let minutes: Int
+    let version: String
+    let build: @Sendable (inout Scene, _ seconds: Int) throws -> Void
+
+    init(
+        _ name: String, _ alarm: String? = nil, saying words: String = "", minutes: Int = 6,
+        on version: String = "4.3.6",
+        _ build: @escaping @Sendable (inout Scene, Int) throws -> Void
+    ) {
+        (testDescription, self.alarm, self.words, self.minutes, self.version, self.build) = (
+            name, alarm, words, minutes, version, build
+        )
+    }
+
+    func watch() throws -> Watch { try Watch(minutes: minutes, version: version) { try build(&$0, $0.time) } }
+}
+
+private func deadLetters(to queue: String) -> Fields {
+    ["x-dead-letter-exchange": "", "x-dead-letter-routing-key": .string(queue)]
+}
+private func delay(_ seconds: Int, to queue: String) -> Fields {
+    deadLetters(to: queue).merging(["x-message-ttl": .integer(seconds * 1_000)]) { $1 }
+}
+
+private let consumers: [Situation] = [
+    Situation(
+        "a work queue with a TTL loses its worker", "warning no-consumer orders",
+        saying: "its consumers have been gone for 11m", minutes: 12
+    ) {
+        $0.queue("orders", delay(86_400, to: "orders.dead"), ready: max(0, $1 - 20) * 2, acked: min($1, 20) * 2)
+        $0.queue("orders.dead")
+        if $1 <= 20 { $0.consumer("worker", of: "orders", acked: $1 * 2) }
+    },
+    Situation("a job empties its queue once a minute") { $0.queue("export", ready: $1 % 60, acked: $1 - $1 % 60) },
+    Situation("a job polls every four minutes", minutes: 10) {
+        let (done, runs) = ($1 - $1 % 240, $1 / 240 + 1)
+        $0.queue(
+            "export", ready: $1 - done,
+            more: [
+                "message_stats": .object([
+                    "publish": .integer($1), "deliver_get": .integer(done), "ack": .integer(done),
+                    "get_empty": .integer(runs),
+                ])
+            ])
+    },
+    Situation("a device wakes up to its backlog") {
+        $0.queue("mqtt-subscription-valveqos1", ready: $1)
+        if $1 >= 340 {
+            try $0.link("valve", of: "mqtt-subscription-valveqos1", credit: 9, delivered: 0, connectedAt: 340)
+        }
+    },
+    Situation("a worker acks every 45 s") {
+        $0.consumed("render", ready: 20 - $1 / 45, unacked: 1, acked: $1 / 45, prefetch: 1)
+    },
+    Situation(
+        "a consumer without a prefetch never acks", "warning stuck-consumer results",
+        saying: "worker, which holds 2,000 messages"
+    ) { scene, _ in
+        scene.consumed("results", unacked: 2_000, prefetch: 0)
+    },
+    Situation(
+        "one of two consumers never acks", "warning stuck-consumer tasks",
+        saying: "from hung, which holds 5 messages; the other consumer works"
+    ) {
+        $0.queue("tasks", unacked: 5, acked: $1 * 2)
+        $0.consumer("hung", of: "tasks", prefetch: 5, unacked: 5)
+        $0.consumer("fine", of: "tasks", prefetch: 5, acked: $1 * 2)
+    },
+    Situation("a Celery worker hangs while tasks wait", "warning stuck-consumer celery", minutes: 10) {
+        $0.consumed("celery", ready: $1 * 2, unacked: 4, prefetch: 4)
+    },
+    Situation("Celery holds tasks that are due later") { scene, _ in
+        scene.consumed("celery", unacked: 40, acked: 7, prefetch: 0)
+    },
+    Situation(
+        "a poison message blocks a consumer with a prefetch of 1", "warning redelivery-loop payments",
+        saying: "redelivery loop, 40/s"
+    ) {
+        $0.consumed("payments", ready: $1 * 2, unacked: 1, redelivered: $1 * 40, prefetch: 1)
+    },
+    Situation("a poison message circles beside healthy ones", "warning redelivery-loop payments") {
+        $0.consumed("payments", unacked: 1, acked: $1 * 2, redelivered: $1 * 40)
+    },
+    Situation("some messages fail once and then succeed") {
+        $0.consumed("payments", unacked: 1, acked: $1 * 10, redelivered: $1)
+    },
+    Situation("consumers are too slow", "warning slow-consumers mail", saying: "(5.0 of 8.0/s)") {
+        $0.consumed("mail", ready: $1 * 3, unacked: 10, acked: $1 * 5)
+    },
+    Situation("a burst is worked off") {
+        $0.consumed("mail", ready: $1 < 60 ? $1 * 50 : max(0, 3_600 - $1 * 10), unacked: 10, acked: $1 * 10)
+    },
+    Situation("a high priority starves the rest", "warning slow-consumers scans", saying: "435 others never get a turn")
+    {
+        $0.queue(
+            "scans", ready: 430 + $1 / 10, unacked: 2, acked: $1 * 3,
+            more: ["messages_by_priority": .object(["10": 30, "2": .integer(400 + $1 / 10)])])
+        $0.consumer("worker", of: "scans", unacked: 2, acked: $1 * 3)
+    },
+    Situation(
+        "one consumer has taken the backlog", "warning hoarding-consumer images", saying: "greedy holds 4,650 messages"
+    ) {
+        $0.queue("images", unacked: 5_000 - $1, acked: $1)
+        $0.consumer("greedy", of: "images", prefetch: 0, unacked: 5_000 - $1, acked: $1)
+        $0.consumer("idle", of: "images", prefetch: 0)
+    },
+    Situation("a consumer forgets some acks", "warning unacked-growth events") {
+        $0.consumed("events", unacked: $1 / 2, acked: $1 * 5, prefetch: 0)
+    },
+    Situation(
+        "a job is close to the consumer timeout", "warning consumer-timeout reports", saying: "about to exceed",
+        minutes: 2
+    ) { scene, _ in
+        scene.consumed("reports", ["x-consumer-timeout": 100_000], unacked: 1, prefetch: 1)
+    },
+    Situation("a link has used up its credit", "warning no-credit claims") {
+        $0.queue("claims", ready: $1, unread: 100)
+        try $0.link("intake", of: "claims", credit: 0, delivered: 100)
+    },
+    Situation("a link keeps up, although no delivery is counted") {
+        $0.queue(
+            "bags", ["x-message-ttl": 60_000], unread: $1 * 5, more: ["messages": 30, "messages_unacknowledged": 30])
+        try $0.link("sorter", of: "bags", credit: 20, delivered: $1 * 5, unsettled: 30)
+    },
+]
+
+private let losses: [Situation] = [
+    Situation(
+        "a full queue drops its oldest messages", "critical queue-full prices",
+        saying: "drops its oldest and loses 12/s"
+    ) {
+        $0.consumed("prices", ["x-max-length": 500], ready: 500, unacked: 10, acked: $1 * 8, unread: $1 * 12)
+    },
+    Situation("a capped queue keeps the latest of what a consumed queue gets") {
+        $0.queue("debug", ["x-max-length": 500], ready: $1 < 60 ? $1 * 8 : 500, unread: $1 < 60 ? 0 : 5_000 + $1 * 8)
+        $0.consumed("orders", acked: $1 * 8)
+        $0.exchange("shop", to: ["debug", "orders"])
+    },
+    Situation("such a queue refuses the publishes of both", "warning no-consumer partner", saying: "refuses 8.0/s") {
+        $0.queue("partner", ["x-max-length": 500, "x-overflow": "reject-publish"], ready: 500, unread: $1 * 8)
+        $0.consumed("orders", acked: $1 * 8)
+        $0.exchange("shop", to: ["partner", "orders"])
+    },
+    Situation("a purge is no loss") {
+        $0.consumed(
+            "mail", ["x-message-ttl": 3_600_000], ready: $1 < 100 ? 9_000 : 0, unacked: 1, acked: $1 * 5,
+            unread: $1 < 100 ? 0 : 9_000)
+    },
+    Situation(
+        "messages expire before their turn", "critical messages-expire quotes",
+        saying: "12 messages/s expire unread and are lost"
+    ) {
+        $0.consumed("quotes", ["x-message-ttl": 60_000], ready: 1_200, unacked: 10, acked: $1 * 8, unread: $1 * 12)
+    },
+    Situation(
+        "a delay queue's key names no queue", "critical messages-expire wait",
+        saying: "the dead-letter queue gone does not exist"
+    ) {
+        $0.queue("wait", delay(5, to: "gone"), ready: 10, unread: $1 * 2 + 100)
+    },
+    Situation("a delay queue works") {
+        $0.queue("wait", delay(5, to: "jobs"), ready: 10, unread: $1 * 2)
+        $0.consumed("jobs", acked: $1 * 2, unread: -$1 * 2)
+    },
+    Situation("a long expiration holds back short ones", "warning blocked-delay later", saying: "back 9 messages") {
+        scene, _ in
+        scene.queue("later", deadLetters(to: "jobs"), ready: 10)
+        scene.consumed("jobs")
+    },
+    Situation(
+        "rejected messages have no route", "critical dead-letters-lost billing",
+        saying: "2.0 messages/s are rejected and lost: the dead-letter exchange dlx does not exist"
+    ) {
+        $0.consumed("billing", ["x-dead-letter-exchange": "dlx"], acked: $1 * 8, rejected: $1 * 2)
+    },
+    Situation(
+        "a new policy has taken the TTL from a retry queue", "warning no-consumer jobs.retry",
+        saying: "another policy outranks retry"
+    ) {
+        $0.queue("jobs.retry", ready: $1, more: ["policy": "limits"])
+        $0.policies = [
+            PolicyInfo(
+                vhost: "/", name: "retry", pattern: "retry$",
+                definition: ["message-ttl": 20_000, "dead-letter-exchange": ""]),
+            PolicyInfo(vhost: "/", name: "limits", pattern: ".*", priority: 9, definition: ["max-length": 500_000]),
+        ]
+    },
+    Situation(
+        "a dead-letter queue fills", "warning dead-letters-arriving billing.dlq",
+        saying: "rejected by billing (20% of its messages)"
+    ) {
+        $0.consumed("billing", deadLetters(to: "billing.dlq"), acked: $1 * 8, rejected: $1 * 2)
+        $0.queue("billing.dlq", ready: $1 * 2, unread: -$1 * 2)
+    },
+    Situation("a batch was rejected at once") {
+        $0.consumed("pay", deadLetters(to: "pay.dlq"), acked: $1, rejected: $1 < 60 ? 0 : 500)
+        $0.queue("pay.dlq", ready: $1 < 60 ? 0 : 500, unread: $1 < 60 ? 0 : -500)
+    },
+    Situation("a work queue with a name like an error queue's loses its worker", "warning no-consumer failed-payments")
+    {
+        $0.queue("failed-payments", ready: max(0, $1 - 20), acked: min($1, 20))
+        if $1 <= 20 { $0.consumer("notifier", of: "failed-payments", acked: $1) }
+    },
+    Situation("dead letters are old") {
+        $0.consumed("billing", deadLetters(to: "billing.dlq"), acked: $1 * 8)
+        $0.queue("billing.dlq", ready: 57, unread: -57)
+    },
+    Situation("at-least-once dead letters cannot leave", "warning dead-letters-kept-back payslips") {
+        let arguments: Fields = [
+            "x-queue-type": "quorum", "x-dead-letter-exchange": "dlx", "x-dead-letter-strategy": "at-least-once",
+            "x-overflow": "reject-publish",
+        ]
+        $0.queue(
+            "payslips", arguments, acked: $1 * 9, rejected: $1,
+            more: ["messages": .integer($1), "messages_dlx": .integer($1)])
+        $0.consumer("worker", of: "payslips", acked: $1 * 9, other: $1)
+    },
+    Situation(
+        "the same messages are retried for ever", "warning endless-retries hooks", saying: "circle through hooks.retry"
+    ) {
+        $0.consumed("hooks", deadLetters(to: "hooks.retry"), rejected: $1 * 3, unread: -$1 * 3)
+        $0.queue("hooks.retry", delay(10, to: "hooks"), ready: 30, unread: -30)
+    },
+    Situation("retries succeed") {
+        $0.consumed("hooks", deadLetters(to: "hooks.retry"), acked: $1 * 10, rejected: $1, unread: -$1)
+        $0.queue("hooks.retry", delay(10, to: "hooks"), ready: 10, unread: -10)
+    },
+]
+
+/// A server that answers two requests a second through the default exchange, which counts the replies as dropped.
+private func reply(_ scene: inout Scene, _ seconds: Int) {
+    scene.channel("server", ["publish": seconds * 2, "drop_unroutable": seconds * 2], more: ["consumer_count": 1])
+    scene.exchange("", in: seconds * 4, out: seconds * 2)
+    scene.vhostCounts = ["drop_unroutable": seconds * 2]
+}
+
+private let clients: [Situation] = [
+    Situation(
+        "a key matches no binding", "critical unroutable shop",
+        saying: "drops 3.0/s from checkout as unroutable: no binding matches"
+    ) {
+        $0.consumed("orders", acked: $1 * 5)
+        $0.exchange("shop", to: ["orders"], in: $1 * 8, out: $1 * 5)
+        $0.channel("checkout", ["publish": $1 * 8, "drop_unroutable": $1 * 3])
+        $0.vhostCounts = ["drop_unroutable": $1 * 3]
+    },
+    Situation("Celery's events have no monitor") {
+        $0.exchange("celeryev", "topic", in: $1)
+        $0.vhostCounts = ["drop_unroutable": $1]
+    },
+    Situation("an exchange keeps recent messages for later bindings") {
+        $0.exchange("chat", "x-recent-history", in: $1)
+        $0.vhostCounts = ["drop_unroutable": $1]
+    },
+    Situation("RabbitMQ 3.13 counts direct replies as dropped", on: "3.13.7", reply),
+    Situation("RabbitMQ 4.3 does not, so such messages are lost", "critical unroutable ", reply),
+    Situation("a publisher gets no confirm", "warning unconfirmed checkout", saying: "waits for 37 confirms") {
+        scene, _ in
+        scene.channel(
+            "checkout", ["publish": 537, "confirm": 500], more: ["confirm": true, "messages_unconfirmed": 37])
+    },
+    Situation(
+        "a steady publisher stops, and stays connected", "warning silent-publisher orders",
+        saying: "its publisher checkout"
+    ) {
+        $0.consumed("orders", acked: min($1, 120) * 5)
+        $0.channel("checkout", ["publish": min($1, 120) * 5])
+    },
+    Situation("a job finishes and disconnects") {
+        $0.consumed("orders", acked: min($1, 120) * 5)
+        if $1 < 120 { $0.channel("import", ["publish": $1 * 5]) }
+    },
+    Situation("a transaction is never committed", "warning open-transaction clearing", saying: "holds 700 messages") {
+        $0.channel("clearing", ["publish": 51], more: ["messages_uncommitted": .integer($1 * 2)])
+    },
+    Situation("every look finds a transaction open, but each is committed") {
+        $0.channel("clearing", ["publish": $1 * 10], more: ["messages_uncommitted": 5])
+    },
+    Situation("two MQTT clients share an ID", "warning client-id-clash app", saying: "meter-7 keeps reconnecting") {
+        $0.connection(
+            "port \($1)", client: "meter-7", more: ["protocol": "MQTT 3-1-1", "connected_at": .integer($1 * 1_000)])
+    },
+    Situation("an MQTT client wakes up once a minute") {
+        if $1 % 60 == 0 {
+            $0.connection(
+                "port \($1)", client: "valve", more: ["protocol": "MQTT 3-1-1", "connected_at": .integer($1 * 1_000)])
+        }
+    },
+    Situation(
+        "connections are opened and closed at a high rate", "warning connection-churn broker", saying: "up to 20/s"
+    ) {
+        $0.overview = ["churn_rates": .object(["connection_created": .integer($1 * 20)])]
+    },
+    Situation("a client leaks connections", "warning connection-leak api") { scene, now in
+        for opened in stride(from: -300, through: now, by: 10) {
+            scene.connection("port \(opened)", client: "api", more: ["connected_at": .integer(opened * 1_000)])
+        }
+    },
+    Situation("a pool was opened at once") { scene, _ in
+        for number in 0..<40 {
+            scene.connection("port \(number)", client: "api", more: ["connected_at": .integer(number)])
+        }
+    },
+    Situation("a client leaks channels", "warning channel-leak api") {
+        $0.connection("api", more: ["channels": .integer(200 + $1)])
+    },
+    Situation("a hundred queues are leaked", "warning queue-leak reply.*", minutes: 3) { scene, now in
+        for number in 0..<80 + now / 5 { scene.queue("reply.\(number + 700_000_000)", ready: 1) }
+    },
+    Situation(
+        "a virtual host is at its limit", "warning limit-reached /", saying: "reached its limit of 20 connections",
+        minutes: 1
+    ) { scene, _ in
+        for number in 0..<20 { scene.connection("client \(number)") }
+        scene.readings = [.limits(vhosts: [LimitInfo(owner: "/", name: "max-connections", value: 20)], users: [])]
+    },
+]
+
+private let stream: JSONValue = .object(["vhost": "/", "name": "log"])
+
+private let surroundings: [Situation] = [
+    Situation("the broker does not answer", "critical broker-unreachable broker", minutes: 1) { scene, _ in
+        scene.readings = [.contact(failure: "no route")]
+    },
+    Situation("a node is down with its queue", "critical node-down mq-2", saying: "down; unavailable: down", minutes: 1)
+    { scene, _ in
+        scene.nodes.append(NodeReport(NodeInfo(name: "mq-2"), state: .down))
+        scene.queue("orders", more: ["state": "down", "node": "mq-2"])
+    },
+    Situation("a node cannot reach another", "critical partition mq-1", minutes: 1) { scene, _ in
+        scene.nodes = [NodeReport(Scene.node("mq-1"), state: .running)]
+        scene.nodes[0].unreachable = ["mq-2"]
+    },
+    Situation(
+        "an alarm blocks a publisher", "critical alarm mq-1", saying: "all publishers are blocked; waits for 1 confirm",
+        minutes: 1
+    ) { scene, _ in
+        scene.nodes = [NodeReport(Scene.node("mq-1", hasAlarm: true), state: .running)]
+        scene.channel("checkout", ["publish": 1], more: ["confirm": true, "messages_unconfirmed": 1])
+    },
+    Situation(
+        "a shovel is started again and again", "warning shovel-stopped bridge", saying: "econnrefused", minutes: 1
+    ) {
+        let state: Fields = $1 % 20 == 0 ? ["state": "terminated", "reason": "econnrefused"] : ["state": "starting"]
+        $0.readings = [.shovels([try ShovelInfo(fields: state.merging(["vhost": "/", "name": "bridge"]) { $1 })])]
+    },
+    Situation("a federation link is down", "warning federation-down lyon", minutes: 1) { scene, _ in
+        let link = try FederationLink(fields: [
+            "vhost": "/", "upstream": "lyon", "type": "exchange", "exchange": "events", "status": "error",
+        ])
+        scene.readings = [.federationLinks([link])]
+    },
+    Situation("a reader of a stream falls behind", "warning stream-lag log") {
+        $0.queue("log", ["x-queue-type": "stream"], ready: 90_000)
+        $0.readings = [.streamReaders([try StreamReader(fields: ["queue": stream, "offset_lag": .integer($1 * 10)])])]
+    },
+    Situation(
+        "retention has overtaken a reader", "critical stream-lag log", saying: "it will skip 8,000 messages", minutes: 1
+    ) { scene, _ in
+        scene.queue("log", ["x-queue-type": "stream"], ready: 1_000)
+        scene.readings = [.streamReaders([try StreamReader(fields: ["queue": stream, "offset_lag": 9_000])])]
+    },
+    Situation("a reader replays a stream") {
+        $0.queue("log", ["x-queue-type": "stream"], ready: 90_000)
+        $0.readings = [
+            .streamReaders([try StreamReader(fields: ["queue": stream, "offset_lag": .integer(80_000 - $1 * 10)])])
+        ]
+    },
+    Situation("a stream drops a publisher's messages as duplicates", "critical stream-duplicates log") {
+        $0.queue("log", ["x-queue-type": "stream"], ready: 175)
+        $0.readings = [
+            .streamPublishers([
+                try StreamPublisher(fields: ["queue": stream, "reference": "gateway", "confirmed": .integer($1 * 4)])
+            ])
+        ]
+    },
+    Situation("a stream stores them") {
+        $0.queue("log", ["x-queue-type": "stream"], ready: $1 * 4)
+        $0.readings = [
+            .streamPublishers([
+                try StreamPublisher(fields: ["queue": stream, "reference": "gateway", "confirmed": .integer($1 * 4)])
+            ])
+        ]
+    },
+]
+
+private let situations = consumers + losses + clients + surroundings
+
+@Test(
+    "a troubled application raises one alarm, which names its cause and lasts; a healthy one raises none",
+    arguments: situations)
+func rule(situation: Situation) throws {
+    let watch = try situation.watch()
+    #expect(watch.alarms == situation.alarm.map { [$0] } ?? [])
+    // An early alarm may become more exact, but none comes twice.
+    #expect(
+        situation.alarm == nil ? watch.raised.isEmpty : Set(watch.raised).count == watch.raised.count, "\(watch.raised)"
+    )
+    #expect(situation.words.isEmpty || watch.summary.contains(situation.words), "\(watch.summary)")
+    for problem in watch.diagnosis.log.open {
+        #expect(!problem.cause.evidence.isEmpty && !problem.cause.remedies.isEmpty)
+    }
+}
+
+@Test("every kind of problem has a situation")
+func everyKind() {
+    let named = Set(situations.compactMap { $0.alarm?.split(separator: " ")[1] })
+    // A queue is down with its node, and old dead letters are no alarm.
+    #expect(Problem.Kind.allCases.filter { !named.contains($0.rawValue[...]) } == [.queueDown, .oldDeadLetters])
+}
+
+@Test("closing the connection is no remedy for a poison message, an open transaction or a long task")
+func remedies() throws {
+    for situation in situations where situation.alarm?.contains(/redelivery-loop|open-transaction|celery/) == true {
+        let line = try #require(try situation.watch().verdict.alarms.first)
+        #expect(!line.remedies.contains { $0.action == .closeConnection })
+    }
+}

@@ -1,0 +1,211 @@
+import Foundation
+import WarrenDiagnosis
+import WarrenManagementModel
+
+typealias Fields = [String: JSONValue]
+
+extension Decodable {
+    /// From fields as the HTTP API names them.
+    init(fields: Fields) throws { self = try JSONDecoder().decode(Self.self, from: JSONEncoder().encode(fields)) }
+}
+
+extension Fields {
+    fileprivate init(counts: [String: Int]) { self = counts.mapValues(JSONValue.integer) }
+
+    fileprivate static func + (left: Fields, right: Fields) -> Fields { left.merging(right) { $1 } }
+}
+
+/// The objects of a broker at one moment, all in the virtual host "/".
+struct Scene {
+    /// Seconds since the first look.
+    let time: Int
+    var nodes = [NodeReport(Scene.node("mq-1"), state: .running)]
+    var overview: Fields = [:]
+    var vhostCounts: [String: Int] = [:]
+    var policies: [PolicyInfo] = []
+    /// They replace the empty lists that a scene has otherwise, and may be failures.
+    var readings: [Reading] = []
+    private var queues: [Fields] = []
+    private var exchanges: [Fields] = [["vhost": "/", "name": "", "type": "direct"]]
+    private var bindings: [BindingInfo] = []
+    private var consumers: [Fields] = []
+    private var channels: [Fields] = []
+    private var connections: [Fields] = []
+
+    init(time: Int) { self.time = time }
+
+    static func node(_ name: String, hasAlarm: Bool = false) -> NodeInfo {
+        var node = NodeInfo(name: name)
+        (node.memAlarm, node.diskFreeAlarm) = (hasAlarm, false)
+        return node
+    }
+
+    /// Adds a queue. Its publishes are those that it has delivered or still has, and the `unread` ones.
+    mutating func queue(
+        _ name: String, _ arguments: Fields = [:], ready: Int = 0, unacked: Int = 0, acked: Int = 0, rejected: Int = 0,
+        redelivered: Int = 0, unread: Int = 0, more: Fields = [:]
+    ) {
+        let first = unacked + acked + rejected
+        let counts = [
+            "publish": first + ready + unread, "deliver_get": first + redelivered, "ack": acked,
+            "redeliver": redelivered,
+        ]
+        let levels = ["messages": ready + unacked, "messages_ready": ready, "messages_unacknowledged": unacked]
+        let settings: Fields = [
+            "vhost": "/", "name": .string(name), "type": arguments["x-queue-type"] ?? "classic", "state": "running",
+            "arguments": .object(arguments), "effective_policy_definition": .object([:]),
+            "message_stats": .object(Fields(counts: counts)),
+        ]
+        queues.append(settings + Fields(counts: levels) + more)
+    }
+
+    /// Adds a queue with one consumer, "worker", that holds all of its unacknowledged messages.
+    mutating func consumed(
+        _ name: String, _ arguments: Fields = [:], ready: Int = 0, unacked: Int = 0, acked: Int = 0, rejected: Int = 0,
+        redelivered: Int = 0, unread: Int = 0, prefetch: Int = 10
+    ) {
+        queue(
+            name, arguments, ready: ready, unacked: unacked, acked: acked, rejected: rejected, redelivered: redelivered,
+            unread: unread)
+        consumer("worker", of: name, prefetch: prefetch, unacked: unacked, acked: acked, other: rejected + redelivered)
+    }
+
+    /// Adds a consumer with its own channel and connection. `other` are the deliveries that it has given back.
+    mutating func consumer(
+        _ client: String, of queue: String, prefetch: Int = 10, unacked: Int = 0, acked: Int = 0, other: Int = 0
+    ) {
+        let counts = ["deliver_get": unacked + acked + other, "ack": acked]
+        channel(client, counts, more: ["messages_unacknowledged": .integer(unacked), "consumer_count": 1])
+        consumers.append([
+            "queue": .object(["vhost": "/", "name": .string(queue)]), "consumer_tag": .string(client),
+            "ack_required": true,
+            "prefetch_count": .integer(prefetch),
+            "channel_details": .object([
+                "name": .string("\(client) (1)"), "connection_name": .string(client), "number": 1,
+            ]),
+        ])
+    }
+
+    /// Adds an AMQP 1.0 client with one link that consumes a queue.
+    mutating func link(
+        _ client: String, of queue: String, credit: Int, delivered: Int, unsettled: Int = 0, connectedAt: Int = 0
+    ) throws {
+        connection(client, more: ["protocol": "AMQP 1-0", "connected_at": .integer(connectedAt * 1_000)])
+        consumers.append([
+            "queue": .object(["vhost": "/", "name": .string(queue)]), "consumer_tag": .string(client),
+            "ack_required": true,
+            "channel_details": .object(["connection_name": .string(client)]),
+        ])
+        let link: Fields = [
+            "handle": 0, "queue_name": .string(queue), "credit": .integer(credit),
+            "delivery_count": .integer(delivered),
+        ]
+        let session = try SessionInfo(fields: [
+            "channel_number": 0, "outgoing_unsettled_deliveries": .integer(unsettled),
+            "outgoing_links": .array([.object(link)]),
+        ])
+        readings.append(.links(connection: client, Link.all(in: [session])))
+    }
+
+    /// Adds a channel with its own connection.
+    mutating func channel(_ client: String, _ counts: [String: Int], more: Fields = [:]) {
+        connection(client)
+        channels.append(
+            [
+                "vhost": "/", "name": .string("\(client) (1)"), "message_stats": .object(Fields(counts: counts)),
+                "connection_details": .object(["name": .string(client)]),
+            ] + more)
+    }
+
+    mutating func connection(_ name: String, client: String? = nil, more: Fields = [:]) {
+        connections.append(
+            [
+                "vhost": "/", "name": .string(name), "user": "app", "protocol": "AMQP 0-9-1",
+                "client_properties": .object(["connection_name": .string(client ?? name)]),
+            ] + more)
+    }
+
+    /// Adds an exchange that is bound to some queues with the key "key".
+    mutating func exchange(
+        _ name: String, _ type: String = "direct", to queues: [String] = [], in: Int = 0, out: Int = 0
+    ) {
+        exchanges.removeAll { $0["name"] == .string(name) }
+        exchanges.append([
+            "vhost": "/", "name": .string(name), "type": .string(type),
+            "message_stats": .object(Fields(counts: ["publish_in": `in`, "publish_out": out])),
+        ])
+        bindings += queues.map { BindingInfo(vhost: "/", source: name, destination: $0, routingKey: "key") }
+    }
+
+    func allReadings() throws -> [Reading] {
+        let listed = queues.map { queue in
+            let count = consumers.count { $0["queue"] == .object(["vhost": "/", "name": queue["name"] ?? .null]) }
+            return ["consumers": .integer(count)] + queue
+        }
+        let vhost: Fields = ["name": "/", "message_stats": .object(Fields(counts: vhostCounts))]
+        let own: [Reading] = try [
+            .overview(Overview(fields: overview)), .nodes(nodes), .vhosts([VhostInfo(fields: vhost)]),
+            .policies(policies),
+            .queues(listed.map(QueueInfo.init(fields:))), .exchanges(exchanges.map(ExchangeInfo.init(fields:))),
+            .bindings(bindings),
+            .connections(connections.map(ConnectionInfo.init(fields:))),
+            .consumers(consumers.map(ConsumerInfo.init(fields:))),
+            .channels(channels.map(ChannelInfo.init(fields:))), .limits(vhosts: [], users: []), .shovels([]),
+            .federationLinks([]),
+            .streamReaders([]), .streamPublishers([]),
+        ]
+        let replaced = readings.map { if case .failed(let source, _) = $0 { source } else { $0.source } }
+        return own.filter { !replaced.contains($0.source) } + readings
+    }
+}
+
+/// A diagnosis that looks at a RabbitMQ without samples of its own every ten seconds.
+struct Watch {
+    private(set) var diagnosis = Diagnosis()
+    private(set) var time = 0
+    /// Every alarm that has begun, as in ``alarms``, in order.
+    private(set) var raised: [String] = []
+
+    init(version: String = "4.3.6") {
+        diagnosis.record(.broker(BrokerTraits(EndpointCapabilities(product: .rabbitMQ, version: version))), at: 0)
+    }
+
+    /// Watches from the start for some minutes.
+    init(minutes: Int, version: String = "4.3.6", _ build: (inout Scene) throws -> Void) throws {
+        self.init(version: version)
+        try pass(minutes * 60, build)
+    }
+
+    mutating func pass(_ seconds: Int, _ build: (inout Scene) throws -> Void) throws {
+        for _ in 0..<seconds / 10 {
+            var scene = Scene(time: time)
+            try build(&scene)
+            let before = alarms
+            for reading in try scene.allReadings() + diagnosis.requests.filter(\.isForPast).map(Reading.unanswered) {
+                diagnosis.record(reading, at: Seconds(time))
+            }
+            diagnosis.evaluate(at: Seconds(time))
+            raised += alarms.filter { !before.contains($0) }
+            time += 10
+        }
+    }
+
+    var verdict: Verdict { Verdict(diagnosis.log) }
+
+    /// The causes as "SEVERITY KIND NAME".
+    var alarms: [String] {
+        verdict.alarms.map { "\($0.severity) \($0.problem.kind.rawValue) \($0.problem.subject.name)" }
+    }
+
+    /// The words of the first cause and its effects.
+    var summary: String { (verdict.alarms.first?.problems ?? []).map(\.cause.summary).joined(separator: "; ") }
+}
+
+extension Request {
+    fileprivate var isForPast: Bool {
+        switch self {
+        case .queue, .channelPast, .vhostPast: true
+        case .links, .userConnections: false
+        }
+    }
+}

@@ -1,0 +1,264 @@
+import Foundation
+import Testing
+import WarrenManagementModel
+import WarrenTestSupport
+
+@testable import WarrenDiagnosis
+@testable import WarrenMonitor
+
+/// What the nodes of a real RabbitMQ have answered during an incident of `Tests/Tools/incidents`, and what was done to them.
+private struct Incident: Decodable {
+    struct Fault: Decodable {
+        let node: String
+        /// The state of the node, or words of an event; "|" separates alternatives.
+        let state: String
+        let at, within: Double
+    }
+
+    let faults: [Fault]
+    let signals: [NodeSignal]
+
+    static let folder = Repository.root.appending(path: "Tests/EndToEnd/Integration/incidents")
+}
+
+extension ClusterObserver {
+    fileprivate static var asking: Self {
+        var observer = Self()
+        observer.isAsked = true
+        return observer
+    }
+
+    fileprivate mutating func take(_ signal: NodeSignal) {
+        advance(to: max(log.now, signal.to), wallClock: 0)
+        record(signal)
+    }
+
+    fileprivate var states: [ClusterNode.State] { cluster.nodes.map(\.state) }
+}
+
+@Test(
+    "in real incidents each node is named in time, no other node is blamed, and all run again at the end",
+    arguments: try FileManager.default.contentsOfDirectory(atPath: Incident.folder.path()).sorted())
+func realIncident(name: String) throws {
+    let incident = try JSONDecoder().decode(
+        Incident.self, from: Data(contentsOf: Incident.folder.appending(path: name)))
+    var observer = ClusterObserver.asking
+    var said: [(at: Double, node: String, what: String)] = []
+    for signal in incident.signals {
+        let known = observer.log.events
+        observer.take(signal)
+        said += observer.cluster.nodes.map { (signal.to, $0.name, $0.state.rawValue) }
+        said += observer.log.events.filter { !known.contains($0) }.map { (signal.to, $0.node, $0.words) }
+        for node in observer.cluster.nodes where node.state != .running && node.state != .unknown {
+            try #require(incident.faults.contains { $0.node == node.name && $0.at <= signal.to }, "\(node)")
+        }
+    }
+    for fault in incident.faults {
+        let named = said.first { at, node, what in
+            at >= fault.at && node == fault.node && fault.state.split(separator: "|").contains { what.contains($0) }
+        }
+        #expect(named?.at ?? .infinity <= fault.at + fault.within, "\(fault)")
+    }
+    #expect(observer.log.linkPeriods.count == (name.hasSuffix("-link.json") ? 1 : 0))
+    #expect(observer.log.unobserved.count == (name.hasSuffix("-own-network.json") ? 1 : 0))
+    #expect(observer.states == [.running, .running, .running])
+}
+
+private typealias Answers = [(node: String, at: Double, NodeSignal.Answer)]
+
+private let names = ["a", "b", "c"]
+
+/// An observer that has seen three nodes run, and then these answers. `isBalanced`: it does not know who answers.
+private func observer(after answers: Answers = [], isBalanced: Bool = false) -> ClusterObserver {
+    var observer = ClusterObserver.asking
+    let all = NodeSignal.Answer.list(["a": .up, "b": .up, "c": .up], drained: [])
+    observer.take(NodeSignal(node: isBalanced ? "" : "a", from: 0, to: 0, answer: all))
+    for name in names where !isBalanced {
+        observer.take(NodeSignal(node: name, from: 1, to: 2, answer: .heartbeat(.answers)))
+    }
+    for (node, time, answer) in answers {
+        observer.take(NodeSignal(node: node, from: time, to: time + 1, answer: answer))
+    }
+    return observer
+}
+
+@Test("no node is blamed for the console's own network, for one late answer, or for a closed management port")
+func noFalseAlarm() {
+    func heartbeats(_ answer: Heartbeat, at time: Double) -> Answers { names.map { ($0, time, .heartbeat(answer)) } }
+    let ownNetwork = heartbeats(.silent, at: 5_000) + heartbeats(.silent, at: 8_000)
+    let lateHeartbeat: Answers = [("b", 5_000, .heartbeat(.silent)), ("a", 6_000, .heartbeat(.answers))]
+    let lateMember: Answers =
+        [("a", 5_000, .members(["a": .up, "b": .silent, "c": .silent]))] + heartbeats(.answers, at: 8_000)
+    let closedPort: Answers = [
+        ("b", 5_000, .heartbeat(.refused)), ("a", 5_100, .members(["a": .up, "b": .up, "c": .up])),
+        ("a", 7_000, .heartbeat(.answers)), ("b", 7_000, .heartbeat(.refused)),
+    ]
+    for answers in [ownNetwork, lateHeartbeat, lateMember, closedPort] {
+        #expect(observer(after: answers).states.allSatisfy { $0 == .running }, "\(answers)")
+    }
+}
+
+@Test("behind a load balancer a member that is missed three times is silent, and the console says what it cannot know")
+func loadBalancer() {
+    var observer = observer(isBalanced: true)
+    for time in [5_000.0, 6_000, 7_000] {
+        #expect(observer.cluster["b"]?.state == .running)
+        observer.take(
+            NodeSignal(node: "", from: time, to: time + 2_000, answer: .members(["a": .up, "b": .silent, "c": .up])))
+    }
+    #expect(observer.cluster["b"]?.state == .silent && observer.cluster.hasHangingLists)
+    #expect(observer.cluster["b"]?.evidence.contains("whether it runs is not known") == true)
+}
+
+@Test("when the console's own network returns, no node is blamed, and the time between is not observed")
+func ownNetworkReturns() {
+    let blackout: Answers = [5_000.0, 8_000, 11_000].flatMap { time in names.map { ($0, time, .heartbeat(.silent)) } }
+    let back: Answers = [
+        ("a", 14_000, .heartbeat(.answers)), ("b", 13_900, .heartbeat(.silent)), ("a", 14_200, .heartbeat(.answers)),
+    ]
+    let observer = observer(after: blackout + back)
+    #expect(!observer.cluster.nodes.contains(where: \.isAway) && observer.log.losses.isEmpty)
+    #expect(observer.log.unobserved.map(\.from) == [2])
+}
+
+@Test("behind a load balancer the small side of a partition is named, in any order the nodes answer", arguments: 1..<27)
+func balancedPartition(order: Int) {
+    var observer = observer(isBalanced: true)
+    // Node a answers in the turns whose digit in base 3 is 0.
+    let turns = [order % 3, order / 3 % 3, order / 9, 1].map { $0 == 0 }
+    for step in 0..<60 {
+        let time = 5_000 + Double(step) * 1_000
+        let small: NodeSignal.Answer = .members(["a": .up, "b": .silent, "c": .silent])
+        observer.take(
+            NodeSignal(
+                node: "", from: time, to: time + 500,
+                answer: turns[step % 4] ? small : .members(["a": .silent, "b": .up, "c": .up])))
+        #expect(observer.cluster["b"]?.isAway == false && observer.cluster["c"]?.isAway == false)
+        if step > 11 { #expect(observer.states == [turns.contains(true) ? .cutOff : .silent, .running, .running]) }
+    }
+    observer.take(NodeSignal(node: "", from: 66_000, to: 66_001, answer: .members(["a": .up, "b": .up, "c": .up])))
+    #expect(observer.states == [.running, .running, .running] && !observer.cluster.isDivided)
+}
+
+@Test("a node that is the only one to answer, and misses the others, proves nothing about them")
+func lastSurvivor() {
+    let alone: Answers = (5..<14).map { ("", Double($0) * 1_000, .members(["a": .up, "b": .gone, "c": .gone])) }
+    #expect(observer(after: alone, isBalanced: true).states == [.minority, .unknown, .unknown])
+}
+
+@Test("a node that lists only itself while its peers run is a cluster of its own, until its members run again")
+func strayNode() {
+    let all: NodeSignal.Answer = .list(["a": .up, "b": .up, "c": .up], drained: [])
+    let stray: Answers = [
+        ("", 5_000, .list(["c": .up], drained: [])), ("", 10_000, all),
+        ("", 11_000, .members(["a": .up, "b": .up, "c": .stopped])),
+    ]
+    var observer = observer(after: stray, isBalanced: true)
+    #expect(observer.states == [.running, .running, .stray] && !observer.cluster.hasHangingLists)
+    observer.take(NodeSignal(node: "", from: 15_000, to: 15_001, answer: .members(["a": .up, "b": .up, "c": .up])))
+    #expect(observer.cluster["c"]?.state == .running)
+}
+
+@Test("the last node of a cluster whose silent peers were forgotten is no stray")
+func shrunkenCluster() {
+    var observer = ClusterObserver.asking
+    let lists: [[String: NodeSignal.Reach]] = [["a": .up, "b": .up], ["a": .up, "b": .gone], ["a": .up]]
+    for (step, list) in lists.enumerated() {
+        let time = Double(step) * 9_000
+        observer.take(
+            NodeSignal(node: "a", from: time - (step == 1 ? 8_000 : 0), to: time, answer: .list(list, drained: [])))
+    }
+    #expect(observer.states == [.running] && observer.log.events.map(\.state) == [.silent, nil])
+    #expect(observer.log.events.last?.kind == .removed)
+}
+
+@Test("many elections do not push the failure of a node out of the log")
+func manyElections() {
+    var (log, timeline) = (ClusterLog(), ClusterTimeline(now: 1_000, wallClock: 0))
+    timeline.events =
+        [.init(at: 0, kind: .nodeDown, node: "a")]
+        + (1...500).map { .init(at: Double($0), kind: .leaderElected, node: "b", queue: "q") }
+    log.merge(timeline)
+    #expect(log.events.first?.kind == .nodeDown && log.events.count == ClusterLog.maxEvents && log.hasDroppedEvents)
+}
+
+@Test("a link is cut if its two ends keep missing each other while the third node reaches both")
+func cutLink() {
+    let rounds: Answers = [5_000.0, 8_000].flatMap { time -> Answers in
+        [
+            ("a", time, .members(["a": .up, "b": .silent, "c": .up])),
+            ("b", time, .members(["a": .silent, "b": .up, "c": .up])),
+            ("c", time + 1_000, .members(["a": .up, "b": .up, "c": .up])),
+        ]
+            + names.map { ($0, time + 2_000, .heartbeat(.answers)) }
+    }
+    #expect(observer(after: Array(rounds.prefix(6))).cluster.cutLinks.isEmpty)
+    #expect(observer(after: rounds).cluster.cutLinks.map(\.between) == [["a", "b"]])
+    #expect(observer(after: rounds).states == [.running, .running, .running])
+}
+
+@Test("in calm each node gets a heartbeat a second, and the cluster one question with a login")
+func calmPace() {
+    var watch = NodeWatch(endpoints: 3)
+    for (index, name) in names.enumerated() { _ = watch.identify(name, at: index) }
+    let queues = (1...10).map { QueueID(vhost: "/", name: "q\($0)") }
+    let situation = NodeWatch.Situation(cluster: observer().cluster, queues: queues, leaderless: [], endpoint: 0)
+    var (now, asked) = (Duration.zero, [NodeWatch.Question]())
+    while now < .seconds(30) {
+        let (questions, wake) = watch.plan(situation, at: now)
+        for question in questions { _ = watch.finish(question, .members([]), at: now) }
+        (now, asked) = (wake, asked + questions)
+    }
+    #expect(asked.count { $0.kind == .heartbeat(neighbour: nil) } == 90)
+    #expect(asked.count { $0.kind == .members } == 30)
+    #expect(asked.count { $0.kind == .nodes } == 3)
+    #expect(Set(asked.compactMap(\.queue)) == Set(queues))
+}
+
+@Test("behind a load balancer a late question about members is followed by others, one a second")
+func lateQuestion() {
+    var watch = NodeWatch(endpoints: 1)
+    for name in names { _ = watch.identify(name, at: 0) }
+    let situation = NodeWatch.Situation(
+        cluster: observer(isBalanced: true).cluster, queues: [QueueID(vhost: "/", name: "q")], leaderless: [],
+        endpoint: 0)
+    var (now, times) = (Duration.zero, [Duration]())
+    while now < .seconds(8) {
+        let (questions, wake) = watch.plan(situation, at: now)
+        (times, now) = (times + questions.filter { $0.kind == .members }.map { _ in now }, wake)
+    }
+    #expect(times == (0..<8).map(Duration.seconds))
+}
+
+@Test("a queue that is deleted while a node is away has not lost its leader")
+func deletedInOutage() {
+    let missed: Answers = [1_000.0, 2_000].map { ("a", $0, .list(["a": .up, "b": .up, "c": .gone], drained: [])) }
+    var (observer, queue) = (
+        observer(after: [("c", 500, .heartbeat(.refused))] + missed), QueueInfo(vhost: "/", name: "q")
+    )
+    (queue.type, queue.leader, queue.members, queue.online) = ("quorum", "a", names, names)
+    observer.record([QueueLeadership(queue)], from: 2_000)
+    let members = names.map { name in
+        var member = ReplicaStatus(node: name)
+        member.state = name == "c" ? "unknown" : "noproc"
+        return member
+    }
+    for _ in 0..<2 { observer.record(members, of: queue.id, from: 2_000) }
+    #expect(observer.log.queues.map(\.leader) == ["a"] && observer.log.events.map(\.subject) == ["c"])
+}
+
+@Test("while lists hang only the nodes are requested, and a list that RabbitMQ caches is suspect afterwards")
+func heldLists() throws {
+    let list = Resource.list(PolledList("connections", isCachedByBroker: true) { _, _ in 0 })
+    var poller = Poller(endpoints: 1, visible: [.nodes, list])
+    let first = try #require(poller.wake(at: .zero).fetches.first)
+    let open = poller.finish(first.id, .capabilities(.init(product: .rabbitMQ, version: "4.3.6")), at: .zero).fetches
+    #expect(open.map(\.resource) == [.nodes, list])
+    _ = poller.take(Poller.Care(holdsLists: true), endpoint: nil, at: .seconds(3))
+    let next = open.flatMap {
+        poller.finish($0.id, .failed(.timedOut("a", after: .seconds(20))), at: .seconds(20)).fetches
+    }
+    #expect(next.map(\.resource) == [.nodes] && poller.capabilities != nil)
+    let again = try #require(poller.take(Poller.Care(), endpoint: nil, at: .seconds(63)).fetches.first)
+    #expect(poller.suspect(again.id, at: .seconds(64)) == list && poller.suspect(again.id, at: .seconds(500)) == nil)
+}

@@ -1,0 +1,214 @@
+import WarrenBasics
+import WarrenManagementModel
+
+@testable import WarrenMonitor
+
+/// The monitor of a console on a simulated cluster, with its network and its clock. Times are seconds of the history.
+struct SimulatedConsole: CustomStringConvertible {
+    enum Addresses: Equatable {
+        case all
+        /// With `reachesOthers`, the addresses in the overview's listeners work too.
+        case one(Int, reachesOthers: Bool)
+        /// Round robin, in which other clients take some of the turns.
+        case balancer
+    }
+
+    /// A time in which the console hears nothing.
+    struct Gap {
+        enum Kind: CaseIterable { case dropped, refused, suspended }
+
+        let kind: Kind
+        let times: Range<Double>
+    }
+
+    typealias Reply = TrueHistory.Reply
+
+    let history: TrueHistory
+    let addresses: Addresses
+    let start: Double
+    let gap: Gap?
+    /// Without the tag "monitoring", a user may not list the nodes.
+    let isMonitoring: Bool
+    let hasPrometheus: Bool
+    private(set) var core: MonitorCore
+    private(set) var now: Double
+
+    private var random: SplitMix64
+    private var pending: [(at: Double, event: MonitorCore.Event)] = []
+    private var wakes: (poller: Double?, nodes: Double?)
+    private var turn = 0
+
+    init(seed: UInt64) {
+        var random = SplitMix64(seed: seed)
+        func chance(_ oneIn: Int) -> Bool { Int.random(in: 0..<oneIn, using: &random) == 0 }
+        history = TrueHistory(&random)
+        addresses =
+            chance(3)
+            ? .all : chance(2) ? .balancer : .one(.random(in: 0..<3, using: &random), reachesOthers: chance(2))
+        start =
+            chance(3)
+            ? history.faults[0].start + .random(in: 1...15, using: &random) : .random(in: 0...5, using: &random)
+        let from = Double.random(in: start + 5...max(start + 5, history.end - 90), using: &random)
+        let length = Double.random(in: 1...45, using: &random)
+        gap =
+            chance(4)
+            ? Gap(kind: Gap.Kind.allCases[.random(in: 0..<3, using: &random)], times: from..<from + length) : nil
+        (isMonitoring, hasPrometheus) = (!chance(6), !chance(3))
+        core = MonitorCore(
+            addresses: (0..<(addresses == .all ? 3 : 1)).map { "http://mq\($0)" }, interval: .seconds(1),
+            visible: [.overview, .nodes, .queues], queues: QueuePageRequest())
+        core.mayAskNodes = true
+        (now, self.random, pending) = (start, random, [(start, .started)])
+    }
+
+    var description: String {
+        "\(history); console on \(addresses) from \(Int(start))"
+            + (gap.map { ", \($0.kind) \(Int($0.times.lowerBound))–\(Int($0.times.upperBound))" } ?? "")
+            + (isMonitoring ? "" : ", management only") + (hasPrometheus ? "" : ", no Prometheus")
+    }
+
+    /// The time of the history for milliseconds of the monitor.
+    func time(_ milliseconds: Double) -> Double { start + milliseconds / 1_000 }
+
+    /// Runs until a time.
+    mutating func run(until end: Double) {
+        while true {
+            let place = pending.indices.min { pending[$0].at < pending[$1].at }
+            var next = [place.map { pending[$0].at }, wakes.poller, wakes.nodes].compactMap { $0 }.min() ?? .infinity
+            let due = next
+            if let gap, gap.kind == .suspended, gap.times.contains(next) { next = gap.times.upperBound }
+            guard next <= end else { return }
+            var event = MonitorCore.Event.woken
+            if let place, pending[place].at == due {
+                event = pending.remove(at: place).event
+            } else if wakes.poller == due {
+                wakes.poller = nil
+            } else {
+                wakes.nodes = nil
+            }
+            now = max(now, next)
+            for action in core.apply(event, at: .microseconds(Int(((now - start) * 1e6).rounded(.up)))) {
+                perform(action)
+            }
+        }
+    }
+
+    private mutating func perform(_ action: Poller.Action) {
+        switch action {
+        case .keep: break
+        case .wake(let time): wakes.poller = start + time / .seconds(1) + 0.001
+        case .wakeNodes(let time): wakes.nodes = min(wakes.nodes ?? .infinity, start + time / .seconds(1) + 0.001)
+        case .fetch(let request):
+            let reply = answer(request)
+            pending.append((reply.at, .finished(request.id, reply.result)))
+        case .ask(let question):
+            let reply = answer(question)
+            switch reply.result {
+            case .success(let answer): pending.append((reply.at, .heard(question, answer)))
+            case .failure(let error): pending.append((reply.at, .heard(question, .failed(error))))
+            }
+        }
+    }
+
+    private var capabilities: EndpointCapabilities {
+        var broker = EndpointCapabilities(product: .rabbitMQ, version: history.release.version, listsAllNodes: true)
+        broker.user = EndpointUser(name: "ops", tags: [isMonitoring ? .monitoring : .management])
+        return broker
+    }
+
+    private func forbidden<Value>(_: Int, _ time: Double) -> Reply<Value> {
+        Reply(at: time, result: .failure(.forbidden("the list of nodes", tagNeeded: "monitoring")))
+    }
+
+    private mutating func answer(_ request: Poller.Request) -> Reply<any Sendable> {
+        let (history, broker, node) = (history, capabilities, node(behind: request.endpoint))
+        switch request.resource {
+        case .capabilities: return send(to: node, history.overview).map { _ in broker }
+        case .overview: return send(to: node, history.overview).map { $0 }
+        case .nodes: return send(to: node, isMonitoring ? history.nodesWithStatistics : forbidden).map { $0 }
+        case .queues: return send(to: node, history.queues).map { Page(whole: $0) }
+        default: return send(to: node, history.overview).map { _ in [VhostInfo]() }
+        }
+    }
+
+    private mutating func answer(_ question: NodeWatch.Question) -> Reply<NodeWatch.Answer> {
+        func atOnce(_: Int, _ time: Double) -> Reply<Void> { Reply(at: time, result: .success(())) }
+        let (history, broker) = (history, capabilities)
+        let none = Reply<NodeWatch.Answer>(at: now + 0.01, result: .success(.failed(nil)))
+        switch question.kind {
+        case .terms, .depths: return none
+        case .identity: return send(to: node(behind: question.endpoint), limit: 8, atOnce).map { .identity(broker) }
+        case .site:
+            let reachesOthers =
+                addresses == .all || addresses == .one(node(behind: 0, takesTurn: false), reachesOthers: true)
+            return send(to: node(behind: question.endpoint), history.overview).map { [isMonitoring] overview in
+                let others = TrueHistory.nodes.map(TrueHistory.name).filter { $0 != overview.node }
+                return .site(node: overview.node, neighbours: reachesOthers && isMonitoring ? others : [])
+            }
+        case .heartbeat(let neighbour):
+            let node = TrueHistory.nodes.first { TrueHistory.name($0) == neighbour } ?? node(behind: question.endpoint)
+            let reply = send(to: node, limit: Heartbeat.limit / .seconds(1), needsLogin: false, atOnce)
+            let heartbeat: Heartbeat =
+                switch reply.result {
+                case .success: .answers
+                case .failure(.timedOut): .silent
+                case .failure(.server): .outOfService
+                case .failure: .refused
+                }
+            return Reply(at: reply.at, result: .success(.heartbeat(heartbeat)))
+        case .nodes:
+            return send(to: node(behind: question.endpoint), limit: 28, isMonitoring ? history.bareNodes : forbidden)
+                .map(NodeWatch.Answer.nodes)
+        case .members:
+            let named = history.queues.first { $0.name == question.queue?.name }
+            guard let queue = named ?? history.queues.first(where: { $0.home == nil && hasPrometheus }) else {
+                return none
+            }
+            return send(to: node(behind: question.endpoint), limit: history.release == .v4_3 ? 8 : 28) {
+                history.members(of: queue, at: $0, $1)
+            }.map(NodeWatch.Answer.members)
+        }
+    }
+
+    private mutating func node(behind endpoint: Int, takesTurn: Bool = true) -> Int {
+        switch addresses {
+        case .all: return endpoint
+        case .one(let node, _): return node
+        case .balancer:
+            guard takesTurn else { return turn }
+            // Its health check opens a connection, so it misses a frozen node, and takes 3 s to notice a dead one.
+            let pool = TrueHistory.nodes.filter {
+                [.running, .frozen, .stray].contains(history.phase($0, at: now - 3))
+            }
+            turn += Int.random(in: 0..<4, using: &random) == 0 ? 2 : 1
+            return pool[turn % pool.count]
+        }
+    }
+
+    /// Sends a request over the console's network.
+    private mutating func send<Value>(
+        to node: Int, limit: Double = 20, needsLogin: Bool = true, _ serve: (Int, Double) -> Reply<Value>
+    ) -> Reply<Value> {
+        let (latency, history) = (Double.random(in: 0.005...0.05, using: &random), history)
+        let timeout = Reply<Value>(at: now + limit, result: .failure(.timedOut("mq", after: .seconds(limit))))
+        let refusal = Reply<Value>(at: now + latency, result: .failure(.unreachable("mq", reason: "refused")))
+        if let gap, gap.kind != .suspended, gap.times.contains(now) { return gap.kind == .dropped ? timeout : refusal }
+        guard
+            let time = stride(from: now, to: now + limit, by: 0.1).first(where: {
+                history.phase(node, at: $0) != .frozen
+            })
+        else { return timeout }
+        guard [.running, .stray].contains(history.phase(node, at: time)) else {
+            return addresses == .balancer
+                ? Reply(at: refusal.at, result: .failure(.server(status: 503, reason: ""))) : refusal
+        }
+        // An emptied node knows only the default user.
+        if needsLogin, !isMonitoring, history.phase(node, at: time) == .stray {
+            return Reply(at: refusal.at, result: .failure(.unauthorized("mq")))
+        }
+        var reply = serve(node, time)
+        reply.at += latency
+        let isLost = gap.map { $0.kind != .suspended && $0.times.contains(reply.at) } == true
+        return reply.at > now + limit || isLost || history.phase(node, at: reply.at) == .frozen ? timeout : reply
+    }
+}
