@@ -21,10 +21,10 @@ let themes: [Resource] = ["dark", "light", "high-contrast", "colour-blind-safe",
 let program = Target.executableTarget(
     name: "warren",
     dependencies: dependencies([
-        "AMQPClient", "AMQPServer", "Audit", "Auth", "Config", "ConsoleApp", "Diagnosis", "DrillModel", "Drills",
-        "Engine", "Journal", "Load", "LocalCluster", "ManagementClient", "ManagementModel", "ManagementServer",
-        "Messages", "MessagesModel", "Monitor", "POSIX", "Proxy", "ServerTLS", "Terminal", "CWarrenMalloc",
-        "ArgumentParser", "Logging",
+        "AMQPClient", "AMQPServer", "Audit", "Auth", "Changes", "Config", "ConsoleApp", "Diagnosis", "DrillModel",
+        "Drills", "Engine", "Journal", "Load", "LocalCluster", "ManagementClient", "ManagementModel",
+        "ManagementServer", "Messages", "MessagesModel", "Monitor", "POSIX", "Proxy", "Recording", "ServerTLS",
+        "Terminal", "CWarrenMalloc", "ArgumentParser", "Logging",
     ]), swiftSettings: settings + cold)
 
 /// What a person sees.
@@ -32,8 +32,8 @@ let console: [Target] = [
     module(
         "Console/ConsoleApp",
         [
-            "AMQP", "Audit", "Config", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementModel", "MessagesModel",
-            "Monitor", "POSIX", "Pattern", "Terminal", "Topology", "CWarrenZlib", "Yams",
+            "AMQP", "Audit", "Changes", "Config", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementModel",
+            "MessagesModel", "Monitor", "Pattern", "Recording", "Terminal", "Topology", "Yams",
         ], flags: small, resources: themes),
     // Tables, charts and forms. It imports no model, so it can know no panel and no queue.
     module("Console/ConsoleKit", ["Basics", "Pattern", "Terminal"]),
@@ -42,6 +42,12 @@ let console: [Target] = [
 
 /// What Warren knows of a broker.
 let insight: [Target] = [
+    module(
+        "Insight/Recording",
+        ["Basics", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "POSIX", "CWarrenZlib"], flags: small),
+    module(
+        "Insight/Changes",
+        ["Audit", "Basics", "Config", "ManagementModel", "Monitor", "POSIX", "Terminal", "Topology"], flags: small),
     module("Insight/Monitor", ["Diagnosis", "DrillModel", "ManagementModel", "Pattern"]),
     module("Insight/Diagnosis", ["Basics", "ManagementModel", "Topology"], flags: small),
     module("Insight/Audit", ["DrillModel", "ManagementModel", "Pattern", "Topology"], flags: small),
@@ -146,8 +152,9 @@ let tests: [Target] = [
     test(
         "Console/ConsoleTests",
         [
-            "AMQP", "Audit", "Basics", "Config", "ConsoleApp", "ConsoleKit", "Diagnosis", "DrillModel",
-            "ManagementModel", "MessagesModel", "Monitor", "Pattern", "Terminal", "TestSupport", "Topology",
+            "AMQP", "Audit", "Basics", "Changes", "Config", "ConsoleApp", "ConsoleKit", "Diagnosis", "DrillModel",
+            "ManagementModel", "MessagesModel", "Monitor", "Pattern", "Recording", "Terminal", "TestSupport",
+            "Topology",
         ], exclude: ["Goldens"]),
     test("Console/TerminalTests", ["POSIX", "Terminal"]),
     test(
@@ -212,8 +219,8 @@ let tests: [Target] = [
     test(
         "EndToEnd/ConsoleEndToEndTests",
         [
-            "AMQP", "AMQPClient", "Basics", "ConsoleApp", "Diagnosis", "DrillModel", "ManagementClient",
-            "ManagementModel", "Messages", "MessagesModel", "Monitor", "Terminal", "TestSupport",
+            "AMQP", "AMQPClient", "Basics", "Changes", "ConsoleApp", "Diagnosis", "DrillModel", "ManagementClient",
+            "ManagementModel", "Messages", "MessagesModel", "Monitor", "Recording", "Terminal", "TestSupport",
         ]),
     // How many tests run at a time. All tests are linked into one program, so only one of them depends on it.
     .target(name: "CWarrenTestWidth", path: "Tests/Support/CWarrenTestWidth", publicHeadersPath: "."),

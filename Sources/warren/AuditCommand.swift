@@ -1,6 +1,7 @@
 import ArgumentParser
 import Foundation
 import WarrenAudit
+import WarrenChanges
 import WarrenConfig
 import WarrenConsoleApp
 import WarrenEngine

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import WarrenChanges
 import WarrenConfig
 import WarrenConsoleApp
 import WarrenDiagnosis

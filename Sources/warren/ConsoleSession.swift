@@ -1,8 +1,10 @@
 import Foundation
+import WarrenChanges
 import WarrenConsoleApp
 import WarrenDrills
 import WarrenManagementModel
 import WarrenPOSIX
+import WarrenRecording
 import WarrenTerminal
 
 /// Opens the console on endpoints and waits for its end; without a terminal, prints a snapshot instead.

@@ -93,18 +93,18 @@ struct EndpointOptions: ParsableArguments {
         do {
             var plan = try await plan()
             let places = try addresses.map { try BrokerAddress($0, allowsInsecure: insecure) }
-            let entrance = Entrance(
+            let connector = Connector(
                 places + plan.urls.map(BrokerAddress.init(url:)), user: try user(of: plan),
                 ask: LoginPrompt.isAvailable && plan.context?.token == nil ? LoginPrompt.ask : nil,
                 say: { Main.standardError("warren: \($0.visible)") }, knock: plan.knock)
-            (plan.urls, plan.login) = try await entrance.find()
+            (plan.urls, plan.login) = try await connector.find()
             return try RemoteTarget(plan)
         } catch let failure as Failure {
             throw failure
         } catch let error as EndpointError {
             throw error.failure
         } catch {
-            let isUnavailable = error is Entrance.NotFound || error is Tunnel.Failure
+            let isUnavailable = error is Connector.NotFound || error is Tunnel.Failure
             throw Failure(
                 (context.map { "--context \($0): " } ?? "") + "\(error)", isUnavailable ? .unavailable : .usage)
         }

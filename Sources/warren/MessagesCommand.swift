@@ -1,6 +1,7 @@
 import ArgumentParser
 import Foundation
 import Synchronization
+import WarrenChanges
 import WarrenConfig
 import WarrenConsoleApp
 import WarrenManagementClient

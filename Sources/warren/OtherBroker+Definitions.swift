@@ -1,4 +1,5 @@
 import Foundation
+import WarrenChanges
 import WarrenConfig
 import WarrenConsoleApp
 import WarrenManagementClient

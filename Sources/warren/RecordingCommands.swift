@@ -1,8 +1,10 @@
 import ArgumentParser
 import Foundation
+import WarrenChanges
 import WarrenConsoleApp
 import WarrenManagementClient
 import WarrenManagementModel
+import WarrenRecording
 import WarrenTerminal
 
 /// `warren record`: writes what a console would see, without a terminal.

@@ -50,7 +50,7 @@ struct RemoteTarget {
                 authorities: context?.authorities, certificate: context?.certificate, key: context?.key)
         }
 
-        /// Makes one request at a URL; see `Entrance.Knock`.
+        /// Makes one request at a URL; see `Connector.Knock`.
         @Sendable func knock(at url: String, as login: Login?) async throws {
             var plan = self
             (plan.urls, plan.login, plan.warns) = ([url], login, false)

@@ -212,7 +212,8 @@ private struct Verdict {
         let named = queues.filter { account?.sees(vhost: $0.vhost) ?? true }.map { queue -> JSONValue in
             [
                 "readable_name": .string("queue '\(queue.name)' in vhost '\(queue.vhost)'"),
-                "name": .string(queue.name), "virtual_host": .string(queue.vhost), "type": .string(queue.type ?? ""),
+                "name": .string(queue.name), "virtual_host": .string(queue.vhost),
+                "type": .string(queue.type?.rawValue ?? ""),
             ]
         }
         return queues.isEmpty ? .ok() : .failed(reason, ["queues": .array(named)])

@@ -121,7 +121,8 @@ private struct CountedRow: Decodable {
             QueueID(
                 vhost: try fields.decode(String.self, forKey: .vhost),
                 name: try fields.decode(String.self, forKey: .name)),
-            type: text(.type), node: text(.node), ready: count(.ready), unacknowledged: count(.unacknowledged),
+            type: text(.type).map(QueueType.init(rawValue:)), node: text(.node), ready: count(.ready),
+            unacknowledged: count(.unacknowledged),
             consumers: count(.consumers))
         entry.total = count(.messages)
     }

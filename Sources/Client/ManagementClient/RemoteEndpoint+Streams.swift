@@ -5,7 +5,7 @@ extension RemoteEndpoint: StreamInspecting {
     package func streams(vhost: String?) async throws(EndpointError) -> [StreamInfo] {
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
         var streams = try await queuesWithStreams(scope, Self.scope(vhost) ?? "the list of streams")
-            .filter { $0.queue.type == "stream" }.prefix(EndpointCapabilities.largestPage).map { $0 }
+            .filter { $0.queue.type == .stream }.prefix(EndpointCapabilities.largestPage).map { $0 }
         guard !streams.isEmpty,
             let readers: [ObjectID: [StreamReader]] = try await clients("consumers", scope, \.queue),
             let publishers: [ObjectID: [StreamPublisher]] = try await clients("publishers", scope, \.queue)

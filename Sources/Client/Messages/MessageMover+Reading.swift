@@ -23,7 +23,7 @@ extension MessageMover: MessageReading {
             }
         case .stream(let id, let start):
             // Any other queue would ignore the offset, and delete the messages that are acknowledged.
-            guard try await endpoint.queue(vhost: id.vhost, name: id.name).type == "stream" else {
+            guard try await endpoint.queue(vhost: id.vhost, name: id.name).type == .stream else {
                 throw .notBegun("reading", reason: "\(id.name) is not a stream")
             }
             return try await connect("reading the stream", to: id, at: endpoint, isStream: true) {

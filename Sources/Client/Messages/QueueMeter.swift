@@ -18,7 +18,7 @@ struct QueueMeter: Sendable {
     func measure(_ request: TargetRoom.Request) async throws(EndpointError) -> TargetRoom.Length {
         let (id, start) = (request.queue.id, ContinuousClock.now)
         // Only management counts unacknowledged and delayed messages. Those of a quorum queue are one interval behind.
-        if request.wantsTotal, request.queue.type == "quorum" {
+        if request.wantsTotal, request.queue.type == .quorum {
             let broker = try await endpoint.capabilities()
             if broker.product == .rabbitMQ { try await sleep(broker.statisticsInterval + Self.interval) }
         }

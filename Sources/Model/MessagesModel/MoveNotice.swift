@@ -59,7 +59,7 @@ package struct MoveNotice: Hashable, Sendable {
                 "This queue delays retries: no consumer gets a message for up to \(delay.asDuration) after it is put back."
             )
         }
-        let place = source.queue.type == "quorum" ? "their order may change" : "keep their place"
+        let place = source.queue.type == .quorum ? "their order may change" : "keep their place"
         details.append("Messages that are put back are marked as redelivered, and \(place).")
     }
 

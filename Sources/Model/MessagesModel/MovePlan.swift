@@ -71,7 +71,7 @@ package struct MovePlan: Sendable {
             )
             .union(order.listed.compactMap(OtherProtocol.init(of:)))
         }
-        if source?.queue.type == "stream" { throw .notBegun("", reason: "\(order.from.name) is a stream") }
+        if source?.queue.type == .stream { throw .notBegun("", reason: "\(order.from.name) is a stream") }
         var undelivered = QueueBehaviour.Message()
         undelivered.deliveryCount = 0
         survivesFirstReturn = source?.hazards(returning: undelivered, heldSince: nil).isEmpty != false
@@ -87,7 +87,7 @@ package struct MovePlan: Sendable {
         if let problem = name.amqpProblem { throw .notBegun("", reason: problem) }
         guard let queue = targetQueue?.queue else { throw .notFound("queue '\(name)' in vhost '\(target.vhost)'") }
         // The originals are gone after the move.
-        if queue.type == "stream" {
+        if queue.type == .stream {
             throw .notBegun("", reason: "\(name) is a stream and drops headers that are lists or tables")
         }
     }

@@ -152,7 +152,7 @@ package struct MoveRouter: Sendable {
                 }
             })
         guard names.count == 1, let name = names.first ?? nil, name != plan.order.from.name.exact, !isTail(name),
-            let queue = topology.behaviour(of: name), queue.queue.type != "stream"
+            let queue = topology.behaviour(of: name), queue.queue.type != .stream
         else { return nil }
         return queue
     }

@@ -77,7 +77,7 @@ package enum OtherProtocol: CaseIterable, Sendable {
             found.insert(.mqtt)
         }
         if connections.contains(where: { $0.protocol == "stream" }),
-            sources.contains(where: { topology.behaviour(of: $0.exact)?.queue.type == "stream" })
+            sources.contains(where: { topology.behaviour(of: $0.exact)?.queue.type == .stream })
         {
             found.insert(.stream)
         }

@@ -85,7 +85,7 @@ package struct QueueBehaviour: Sendable {
     }
 
     /// LavinMQ accepts the type "quorum", and makes a classic queue.
-    private var isQuorum: Bool { queue.type == "quorum" && broker.product != .lavinMQ }
+    private var isQuorum: Bool { queue.type == .quorum && broker.product != .lavinMQ }
 
     /// Whether a consumer would make the broker delete the queue when it leaves. Then it must be read with `basic.get`.
     package var isAutoDelete: Bool { queue.autoDelete != false }
@@ -245,8 +245,8 @@ package struct QueueBehaviour: Sendable {
             $0.hasPrefix("x-") && !Self.knownSettings.contains(String($0.dropFirst(2)))
         }
         let keys = (queue.effectivePolicyDefinition ?? [:]).keys.filter { !Self.knownSettings.contains($0) }
-        let isKnownType = ["classic", "quorum", "stream"].contains(queue.type ?? "classic")
-        let type = isKnownType ? [] : ["x-queue-type=\(queue.type ?? "")"]
+        let isKnownType = [.classic, .quorum, .stream].contains(queue.type ?? .classic)
+        let type = isKnownType ? [] : ["x-queue-type=\(queue.type ?? .classic)"]
         return (arguments + keys + type).sorted().map(Hazard.unknownSetting)
             + (broker.unknown.map { [.unknownRelease($0)] } ?? [])
     }

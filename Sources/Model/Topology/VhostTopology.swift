@@ -162,7 +162,7 @@ extension QueueBehaviour {
         -> [NodeInfo]
     {
         let broker = try await endpoint.capabilities()
-        guard broker.product == .rabbitMQ, let members = queue.members, queue.type == "quorum" else { return [] }
+        guard broker.product == .rabbitMQ, let members = queue.members, queue.type == .quorum else { return [] }
         do throws(EndpointError) {
             let nodes = try await endpoint.nodes()
             if nodes.count == 1 { return [] }

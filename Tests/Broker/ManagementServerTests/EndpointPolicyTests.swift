@@ -55,7 +55,8 @@ extension EndpointBehaviourTests {
                         definition: ["max-length": 5]))
             }
             for type in ["classic", "quorum"] {
-                try await endpoint.declareQueue(vhost: "/", name: type, settings: QueueSettings(type: type))
+                try await endpoint.declareQueue(
+                    vhost: "/", name: type, settings: QueueSettings(type: QueueType(rawValue: type)))
                 #expect(try await endpoint.queue(vhost: "/", name: type).policy == "\(type)_queues")
             }
             #expect(try await endpoint.exchanges(ListRequest(vhost: "/")).items.allSatisfy { $0.policy == nil })

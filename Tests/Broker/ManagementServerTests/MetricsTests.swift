@@ -33,7 +33,7 @@ struct MetricsTests {
     }
 
     private func fill(
-        _ endpoint: any Administering, _ name: String, _ count: Int, vhost: String = "/", type: String? = nil
+        _ endpoint: any Administering, _ name: String, _ count: Int, vhost: String = "/", type: QueueType? = nil
     )
         async throws
     {

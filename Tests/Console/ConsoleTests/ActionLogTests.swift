@@ -2,6 +2,7 @@ import Foundation
 import Testing
 import WarrenManagementModel
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
 
 @Test("every change is a line of JSON in a file that only its owner can read")

@@ -3,6 +3,7 @@ import Testing
 import WarrenManagementModel
 import WarrenTerminal
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
 

@@ -7,6 +7,7 @@ import WarrenTerminal
 @testable import WarrenConfig
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenRecording
 
 /// When the console tells of problems.
 @Suite struct BellTests {

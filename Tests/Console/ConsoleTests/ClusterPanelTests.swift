@@ -70,11 +70,11 @@ func links() throws {
 @Test(
     "a node's state has a word, in the list, in the header and in the sentence under it",
     arguments: [
-        (FaultState.State.paused, "paused", "frozen: the other nodes"),
+        (NodeState.paused, "paused", "frozen: the other nodes"),
         (.minority, "minority", "in a minority: it has closed"),
         (.starting, "starting", "starting: it accepts clients"), (.crashed, "crashed", "crashed: its classic queues"),
     ])
-func states(state: FaultState.State, word: String, sentence: String) throws {
+func states(state: NodeState, word: String, sentence: String) throws {
     let shown = try console { monitor in
         monitor.faults.value?.nodes[0].state = state
         var timeline = ClusterTimeline(now: 60_000, wallClock: 0)

@@ -196,9 +196,9 @@ func commandElsewhere() throws {
 @Test(":unlock opens the lock with the endpoint's name only")
 func unlockCommand() throws {
     let lock = Lock(name: "mq-1", isLoopback: false)
-    #expect(try running("unlock mq-2", lock: lock).state.gate.refusal(at: .seconds(100)) != nil)
+    #expect(try running("unlock mq-2", lock: lock).state.writeGuard.refusal(at: .seconds(100)) != nil)
     let open = try running("unlock mq-1", lock: lock).state
-    #expect(open.gate.refusal(at: open.now) == nil)
+    #expect(open.writeGuard.refusal(at: open.now) == nil)
     #expect(open.lines[0].contains("unlocked 15m"))
     #expect(open.status?.text == "mq-1 is unlocked for 15m")
     #expect(open.lines[23].contains("purge"))

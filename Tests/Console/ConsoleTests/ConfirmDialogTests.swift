@@ -6,7 +6,7 @@ import WarrenTerminal
 @testable import WarrenConsoleApp
 
 /// A queue with so many messages.
-private func queue(ready: Int?, unacked: Int? = 0, type: String? = "classic") -> QueueInfo {
+private func queue(ready: Int?, unacked: Int? = 0, type: QueueType? = "classic") -> QueueInfo {
     var queue = QueueInfo(vhost: "/", name: "jobs")
     queue.type = type
     queue.messagesReady = ready
@@ -185,7 +185,7 @@ func policyRadius(queues: [String], total: Int, counted: String) throws {
 @Test("a deletion may be bound to conditions for classic queues only")
 func conditions() {
     let delete = Mutation.deleteQueue(QueueID(vhost: "/", name: "jobs"), ifEmpty: false, ifUnused: false)
-    func dialog(type: String) -> ConfirmDialog {
+    func dialog(type: QueueType) -> ConfirmDialog {
         var dialog = ConfirmDialog(delete, at: .zero, ticket: Ticket(number: 1))
         dialog.read(.success(.deleting(queue(ready: 5, type: type))))
         return dialog

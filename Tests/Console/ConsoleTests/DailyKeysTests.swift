@@ -5,6 +5,7 @@ import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenRecording
 
 private func console(
     _ panel: PanelID = .queues, columns: Int = 80, _ change: (inout MonitorState) -> Void = { _ in }

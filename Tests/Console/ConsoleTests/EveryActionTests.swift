@@ -5,6 +5,7 @@ import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenRecording
 
 /// One check for each action, by its first key or else its command, in the first place it applies. An action without a
 /// check fails.

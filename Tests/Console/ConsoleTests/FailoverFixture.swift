@@ -7,11 +7,11 @@ import WarrenTerminal
 
 /// An embedded cluster of three nodes. The user crashes warren2 at 10,000 ms.
 enum FailoverFixture {
-    static let loss = 10_000.0
+    static let incident = 10_000.0
     static let nodes = ["warren1", "warren2", "warren3"]
 
     static func queue(
-        _ name: String, _ type: String, _ pattern: [Int], silent: Range<Double>?, leader: String?, members: [String],
+        _ name: String, _ type: QueueType, _ pattern: [Int], silent: Range<Double>?, leader: String?, members: [String],
         online: [String], now: Double
     ) -> ClusterTimeline.Queue {
         let start = max(4_000, now - 8_000)
@@ -29,7 +29,7 @@ enum FailoverFixture {
         by person: Bool = false, _ text: String = ""
     ) -> ClusterTimeline.Event {
         ClusterTimeline.Event(
-            at: loss + offset, kind: kind, node: node, vhost: queue.map { _ in "/" }, queue: queue, term: term,
+            at: incident + offset, kind: kind, node: node, vhost: queue.map { _ in "/" }, queue: queue, term: term,
             isInjected: person, text: text)
     }
 
@@ -50,15 +50,15 @@ enum FailoverFixture {
 
     /// The recorder's answer at a time.
     static func answer(now: Double) -> ClusterTimeline {
-        let isBefore = now < loss
+        let isBefore = now < incident
         // 2025-11-27 11:02:14 UTC.
-        var answer = ClusterTimeline(now: now, wallClock: 1_764_241_334 + (now - loss) / 1_000)
+        var answer = ClusterTimeline(now: now, wallClock: 1_764_241_334 + (now - incident) / 1_000)
         answer.nodes = nodes.map { .init(name: $0, state: $0 == "warren2" && !isBefore ? .crashed : .running) }
         let online = isBefore ? nodes : ["warren1", "warren3"]
         answer.queues = [
             queue(
                 "orders.eu", "quorum", [8, 9, 8, 10, 8], silent: 10_000..<10_080,
-                leader: isBefore || now < loss + 61 ? (isBefore ? "warren2" : nil) : "warren1", members: nodes,
+                leader: isBefore || now < incident + 61 ? (isBefore ? "warren2" : nil) : "warren1", members: nodes,
                 online: online, now: now),
             queue(
                 "payments", "mirrored", [3, 3, 4], silent: 10_000..<10_140, leader: isBefore ? "warren2" : "warren3",
@@ -94,10 +94,10 @@ enum FailoverFixture {
                 monitor.nodes.value = nodes.map { name in
                     var node = Fixture.nodes[0]
                     node.name = name
-                    node.running = name != "warren2" || now < loss
+                    node.running = name != "warren2" || now < incident
                     return node
                 }
-                monitor.faults = Sample(value: faults(isCrashed: now >= loss), sampledAt: time)
+                monitor.faults = Sample(value: faults(isCrashed: now >= incident), sampledAt: time)
                 monitor.clusterLog.merge(answer(now: min(now, 9_750)))
                 if now > 9_750 { monitor.clusterLog.merge(answer(now: now)) }
                 monitor.timeline = Sample(value: answer(now: now), sampledAt: time)

@@ -27,7 +27,7 @@ private func watch(_ state: inout ConsoleState, at now: Double, restart: Double)
     let next = answer(now, state) { timeline in
         timeline.queues[2].confirms = timeline.queues[2].confirms.map { _ in 0 }
         guard now > restart + 200 else { return }
-        let offset = restart - FailoverFixture.loss
+        let offset = restart - FailoverFixture.incident
         timeline.events += [
             FailoverFixture.event(offset, .nodeUp, "warren2", by: true),
             FailoverFixture.event(offset + 100, .nodeServing, "warren2"),

@@ -2,6 +2,7 @@ import Testing
 import WarrenManagementModel
 import WarrenTerminal
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
 
@@ -74,7 +75,7 @@ enum Fixture {
     }
 
     static func queue(
-        _ name: String, _ type: String, ready: Int, unacked: Int, rates: (Double, Double, Double), consumers: Int,
+        _ name: String, _ type: QueueType, ready: Int, unacked: Int, rates: (Double, Double, Double), consumers: Int,
         state: String = "running"
     ) -> QueueInfo {
         var queue = QueueInfo(vhost: "/", name: name)

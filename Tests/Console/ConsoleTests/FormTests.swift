@@ -74,13 +74,15 @@ func acceptedForm(result: Result<MutationResult, EndpointError>) throws {
         ("a=1 a=2", "a is there twice"), ("a=[1, 2", "a: [1, 2 is not valid JSON"), ("=1", "'=1' is not name=value"),
     ])
 func badArguments(text: String, problem: String) {
-    #expect(throws: Form.Problem(0, problem)) { try Form.arguments(text, field: 0, known: .queueArguments) }
+    #expect(throws: Form.Problem(.arguments, problem)) {
+        try Form.arguments(text, field: .arguments, known: .queueArguments)
+    }
 }
 
 @Test("a routing key of digits stays a text, and an unknown argument keeps the type that it looks like")
 func argumentTypes() throws {
     let arguments = try Form.arguments(
-        "x-dead-letter-routing-key=404 own=404 on=true", field: 0, known: .queueArguments)
+        "x-dead-letter-routing-key=404 own=404 on=true", field: .arguments, known: .queueArguments)
     #expect(arguments == ["x-dead-letter-routing-key": "404", "own": 404, "on": true])
 }
 
@@ -90,7 +92,7 @@ func argumentsRoundTrip() throws {
         "nodes": .array(["rabbit@a", "b ]\" c"]), "digits": "12", "word": "true", "spaced": "a b", "empty": "",
         "table": .object(["a": 1]), "line": "a\nb", "plain": "x=y", "bracket": "[",
     ]
-    #expect(try Form.arguments(Form.text(of: arguments), field: 0) == arguments)
+    #expect(try Form.arguments(Form.text(of: arguments), field: .arguments) == arguments)
 }
 
 @Test("the right arrow completes a name, and then takes the next one")
@@ -120,7 +122,8 @@ func completingArguments() throws {
 @Test("a password is shown as stars")
 func secretField() throws {
     var state = try Fixture.console()
-    _ = state.open(Form.leading("Login", verb: "Go", fields: [.secret("password")], at: state.now) { _ in { _ in [] } })
+    _ = state.open(
+        Form.leading("Login", verb: "Go", fields: [.secret(FieldKey("password"))], at: state.now) { _ in { _ in [] } })
     state.enter(text: "s3cret")
     #expect(state.form?.fields[0].text == "s3cret")
     #expect(state.lines.contains { $0.contains("password    ******") } && !state.lines.joined().contains("s3cret"))

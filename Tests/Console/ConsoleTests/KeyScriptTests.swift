@@ -177,10 +177,10 @@ func form() throws {
     form.paste(String(repeating: "é", count: 128))
     #expect(form.problem?.text == "256 bytes; a name has at most 255")
     for key in [Key.backspace, "x", .tab, .tab, .right, .tab, " "] { _ = form.pressed(key, at: later) }
-    #expect(form.problem == Form.Problem(3, "a quorum queue is always durable"))
+    #expect(form.problem == Form.Problem(.durable, "a quorum queue is always durable"))
     for key in [Key.character(" "), .tab, .tab] { _ = form.pressed(key, at: later) }
     form.paste("x-max-length=5 broken")
-    #expect(form.problem == Form.Problem(5, "'broken' is not name=value"))
+    #expect(form.problem == Form.Problem(.arguments, "'broken' is not name=value"))
     for _ in " broken" { _ = form.pressed(.backspace, at: later) }
     let deaf = Duration.milliseconds(100)
     for _ in 0..<2 { #expect(form.pressed(.enter, at: deaf) == nil) }
@@ -199,9 +199,10 @@ func classicQueue() {
     for (version, type) in [("3.13.7", nil), ("4.0.5", "classic")] as [(String, String?)] {
         let endpoint = EndpointCapabilities(product: .rabbitMQ, version: version)
         var form = Form.declareQueue(vhost: "/", endpoint: endpoint, at: .zero)
-        form.fields[0] = .text("name", "jobs")
+        form.fields[0] = .text(FieldKey("name"), "jobs")
         _ = form.pressed(.enter, at: .seconds(1))
-        let declare = Mutation.declareQueue(QueueID(vhost: "/", name: "jobs"), QueueSettings(type: type))
+        let declare = Mutation.declareQueue(
+            QueueID(vhost: "/", name: "jobs"), QueueSettings(type: type.map(QueueType.init(rawValue:))))
         #expect(form.pressed(.enter, at: .seconds(1)) == declare)
     }
 }
@@ -214,10 +215,11 @@ func defaultType() {
     for (vhost, type) in [("/", nil), ("modern", "classic")] as [(String, String?)] {
         var form = Form.declareQueue(
             vhost: vhost, among: [VhostInfo(name: "/"), modern], endpoint: endpoint, at: .zero)
-        form.fields[0] = .text("name", "jobs")
-        form.fields[2] = .choice("type", ["classic"])
+        form.fields[0] = .text(FieldKey("name"), "jobs")
+        form.fields[2] = .choice(FieldKey("type"), ["classic"])
         _ = form.pressed(.enter, at: .seconds(1))
-        let declare = Mutation.declareQueue(QueueID(vhost: vhost, name: "jobs"), QueueSettings(type: type))
+        let declare = Mutation.declareQueue(
+            QueueID(vhost: vhost, name: "jobs"), QueueSettings(type: type.map(QueueType.init(rawValue:))))
         #expect(form.pressed(.enter, at: .seconds(1)) == declare)
     }
 }

@@ -34,15 +34,15 @@ func unlocking() {
 }
 
 @Test("the gate lets nothing through that is read-only or locked, and says why")
-func gate() {
+func writeGuard() {
     var lock = Lock(name: "mq-1", isLoopback: false)
-    #expect(Gate(isReadOnly: true, lock: .open).refusal(at: .zero)?.contains("read-only") == true)
+    #expect(WriteGuard(isReadOnly: true, lock: .open).refusal(at: .zero)?.contains("read-only") == true)
     #expect(
-        Gate(isReadOnly: false, lock: lock).refusal(at: .zero) == "mq-1 is locked; :unlock mq-1 opens it for 15m")
-    #expect(Gate(isReadOnly: false, lock: .open).refusal(at: .zero) == nil)
+        WriteGuard(isReadOnly: false, lock: lock).refusal(at: .zero) == "mq-1 is locked; :unlock mq-1 opens it for 15m")
+    #expect(WriteGuard(isReadOnly: false, lock: .open).refusal(at: .zero) == nil)
     _ = lock.unlock("mq-1", at: .zero)
-    #expect(Gate(isReadOnly: false, lock: lock).refusal(at: .zero) == nil)
-    #expect(Gate(isReadOnly: true, lock: lock).refusal(at: .zero) != nil)
+    #expect(WriteGuard(isReadOnly: false, lock: lock).refusal(at: .zero) == nil)
+    #expect(WriteGuard(isReadOnly: true, lock: lock).refusal(at: .zero) != nil)
 }
 
 @Test("on a locked endpoint every change is barred and the header says so")
@@ -61,7 +61,7 @@ func lockedConsole() throws {
 @Test("a dialog that was opened in time sends nothing once the lock has closed")
 func lockClosesMeanwhile() throws {
     var state = try Fixture.console(lock: Lock(name: "mq-1", isLoopback: false))
-    _ = state.gate.lock.unlock("mq-1", at: state.now)
+    _ = state.writeGuard.lock.unlock("mq-1", at: state.now)
     guard case .reread(let ticket, _) = try #require(state.press(["p"]).first) else { return }
     _ = state.update(.reread(ticket, .success(.purging(Fixture.stalled(ready: 5)))), at: state.now)
     #expect(state.lines[0].contains("unlocked 15m"))

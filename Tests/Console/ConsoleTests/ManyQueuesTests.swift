@@ -7,6 +7,7 @@ import WarrenTestSupport
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenRecording
 
 /// A console and its monitor on a broker with 2,000 queues, of which "q1999" is the fullest. The test holds the clock.
 struct CountingRig {

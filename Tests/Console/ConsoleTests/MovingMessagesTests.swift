@@ -5,6 +5,7 @@ import WarrenMessagesModel
 import WarrenTerminal
 import WarrenTopology
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
 
 @Suite("Moving messages from the console")
@@ -105,7 +106,7 @@ struct MovingMessagesTests {
         var endpoint = FixtureEndpoint()
         endpoint.queueList += [("attic", "classic"), ("journal", "stream"), ("attic\n", "classic")].map { name, type in
             var queue = QueueInfo(vhost: "/", name: name)
-            queue.type = type
+            queue.type = QueueType(rawValue: type)
             return queue
         }
         func plan(to queue: String) async throws(EndpointError) -> MovePlan {

@@ -4,6 +4,7 @@ import WarrenMonitor
 import WarrenTerminal
 import WarrenTestSupport
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
 
 private func open(_ panel: PanelID, _ change: (inout MonitorState) -> Void = { _ in }) throws -> ConsoleState {

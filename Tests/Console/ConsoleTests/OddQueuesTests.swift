@@ -5,14 +5,15 @@ import WarrenTerminal
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
 
-private func waiting(_ name: String, _ type: String = "classic", _ arguments: [String: JSONValue] = [:]) -> QueueInfo {
+private func waiting(_ name: String, _ type: QueueType = "classic", _ arguments: [String: JSONValue] = [:]) -> QueueInfo
+{
     var queue = Fixture.queue(name, type, ready: 18, unacked: 0, rates: (0, 0, 0), consumers: 0)
     (queue.arguments, queue.effectivePolicyDefinition) = (arguments, [:])
     return queue
 }
 
-private func words(_ queue: QueueInfo) throws -> RowWords {
-    RowWords(QueueRow(queue, QueueContext(try Fixture.console(monitor: Fixture.monitor(queues: [queue])))))
+private func words(_ queue: QueueInfo) throws -> RowDescription {
+    RowDescription(QueueRow(queue, QueueContext(try Fixture.console(monitor: Fixture.monitor(queues: [queue])))))
 }
 
 private func texts(_ lines: [ObjectDetail.Line]) -> [String] {
@@ -30,7 +31,7 @@ struct OddQueuesTests {
                 ": MQTT client sensor-7 is not connected; its session keeps 18 messages. Its session ends after 24h "
                     + "without it."))
         var passing = Fixture.stub("mqtt-subscription-sensor-7qos0")
-        passing.type = QueueInfo.mqttQoS0Type
+        passing.type = .mqttQoS0
         #expect(
             try words(passing).text.hasSuffix("passes QoS 0 messages on to MQTT client sensor-7; it has no counts."))
     }
@@ -54,7 +55,7 @@ struct OddQueuesTests {
     }
 
     private static let flaws:
-        [(type: String, arguments: [String: JSONValue], policy: [String: JSONValue], flaw: String?)] = [
+        [(type: QueueType, arguments: [String: JSONValue], policy: [String: JSONValue], flaw: String?)] = [
             ("classic", ["x-max-length": 10], ["max-length": 500], "the argument's 10 holds"),
             ("classic", ["x-message-ttl": 9_000], ["message-ttl": 500], "the policy's 500 holds"),
             ("classic", ["x-max-length": 10], ["max-length": 10], nil),

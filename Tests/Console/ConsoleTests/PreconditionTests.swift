@@ -165,8 +165,8 @@ private func markedStream() throws {
 private func mirroring() {
     let endpoint = EndpointCapabilities(product: .rabbitMQ, version: "4.0.5")
     var form = Form.setPolicy(nil, vhost: "/", endpoint: endpoint, at: .zero)
-    form.fields[0] = .text("name", "ha")
-    form.fields[5] = .text("definition", "ha-mode=all")
+    form.fields[0] = .text(FieldKey("name"), "ha")
+    form.fields[5] = .text(FieldKey("definition"), "ha-mode=all")
     #expect(form.problem?.text == "RabbitMQ 4.0.5 mirrors no queues: declare quorum queues instead")
     guard case .choice(let targets, 0) = form.fields[3].value else {
         Issue.record("what it applies to is no choice")

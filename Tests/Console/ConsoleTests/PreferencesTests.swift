@@ -4,6 +4,7 @@ import WarrenManagementModel
 import WarrenTerminal
 import WarrenTestSupport
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
 
 @Suite struct PreferencesTests {

@@ -8,7 +8,7 @@ import WarrenTerminal
 
 /// A queue with waiting messages and no consumer. Its type, arguments and policy decide whether that is a problem.
 private func waiting(
-    _ name: String, _ type: String = "classic", arguments: [String: JSONValue] = [:],
+    _ name: String, _ type: QueueType = "classic", arguments: [String: JSONValue] = [:],
     policy: [String: JSONValue] = [:]
 ) -> QueueInfo {
     var queue = Fixture.queue(name, type, ready: 57, unacked: 0, rates: (1, 0, 0), consumers: 0)

@@ -80,7 +80,7 @@ private func laggingMember(written: String, sentence: String?) throws {
             """#)
         monitor.detail = Sample(value: detail, sampledAt: .seconds(60))
     }
-    let words = RowWords(try #require(state.targetRow), replicas: state.monitor.detail.value?.replicas ?? [])
+    let words = RowDescription(try #require(state.targetRow), replicas: state.monitor.detail.value?.replicas ?? [])
     #expect(words.more == sentence && (words.role == .warning) == (sentence != nil))
 }
 

@@ -5,6 +5,7 @@ import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenTerminal
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
 

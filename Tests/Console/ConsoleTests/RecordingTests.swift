@@ -5,7 +5,9 @@ import WarrenManagementModel
 import WarrenMonitor
 import WarrenTerminal
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
+@testable import WarrenRecording
 
 /// A console that has seen four refreshes, five seconds apart from 00:01:05 on, with a memory alarm in the third.
 private func watched() throws -> ConsoleState {

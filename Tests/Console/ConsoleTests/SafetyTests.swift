@@ -3,6 +3,7 @@ import WarrenManagementModel
 import WarrenMonitor
 import WarrenTerminal
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
 
 @Test("a console that waits does not spin, whatever panel is open when the selection moves")

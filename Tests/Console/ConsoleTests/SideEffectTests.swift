@@ -2,6 +2,7 @@ import Testing
 import WarrenManagementModel
 import WarrenTerminal
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
 

@@ -6,6 +6,7 @@ import WarrenMessagesModel
 import WarrenTerminal
 import WarrenTestSupport
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
 

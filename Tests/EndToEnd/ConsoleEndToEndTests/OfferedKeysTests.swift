@@ -9,6 +9,7 @@ import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp
+@testable import WarrenRecording
 
 /// Presses every key in every place, on every kind of object. An offered action must work; any
 /// other must say why it is not possible.
@@ -71,7 +72,7 @@ private struct Walk {
         self.uri = uri
     }
 
-    mutating func visitAll(_ types: [String]) async throws {
+    mutating func visitAll(_ types: [QueueType]) async throws {
         try await headless.wait(for: "the broker") { $0.monitor.status == .live }
         for type in types { try await visit(.queues, "walk.\(type)", type) }
         try await visit(.exchanges, "walk")
@@ -89,7 +90,7 @@ private struct Walk {
     }
 
     /// Presses all keys for one object, open and in its list.
-    private mutating func visit(_ panel: PanelID, _ name: String, _ type: String? = nil) async throws {
+    private mutating func visit(_ panel: PanelID, _ name: String, _ type: QueueType? = nil) async throws {
         for place in [KeyScope.panel(panel), .detail(panel)] {
             try await declare(type)
             // Actions that change nothing do not depend on the queue type: press them for one type.
@@ -137,7 +138,7 @@ private struct Walk {
     }
 
     /// Declares the objects that an earlier key may have deleted.
-    private func declare(_ type: String?) async throws {
+    private func declare(_ type: QueueType?) async throws {
         let endpoint = headless.client.endpoint
         for type in Set(["classic", type ?? "classic"]) {
             // Two members on three nodes, so that one can be added and one removed.

@@ -75,9 +75,9 @@ func boundsOfLoss() throws {
     watcher.see(3, orders: nil, down: "a")
     watcher.see(4, orders: nil, down: "a")
     watcher.see(5, orders: "b", down: "a")
-    let loss = try #require(watcher.log.losses.first)
-    #expect(watcher.log.losses.count == 1 && loss.cause.kind == .nodeDown && loss.cause.node == "a")
-    #expect(loss.earliest == 1_900 && loss.at == 2_900)
+    let incident = try #require(watcher.log.incidents.first)
+    #expect(watcher.log.incidents.count == 1 && incident.cause.kind == .nodeDown && incident.cause.node == "a")
+    #expect(incident.earliest == 1_900 && incident.at == 2_900)
     // Without a leader from 2.9 s, or up to 1.0 s earlier, until a time between 3.9 s and 5.0 s.
     #expect(watcher.line("orders")?.leaderlessTime == .init(least: 1_000, most: 3_100))
     #expect(watcher.line("orders")?.outage == .notMeasured)
@@ -100,7 +100,7 @@ func spreading() {
     var watcher = Watcher()
     watcher.see(1, orders: "a")
     watcher.see(2, orders: "b")
-    #expect(watcher.log.losses.isEmpty)
+    #expect(watcher.log.incidents.isEmpty)
     #expect(watcher.log.events.map(\.kind) == [.leaderElected])
 }
 
@@ -112,9 +112,9 @@ func caughtWhileSpreading() {
     watcher.see(3, orders: "b")
     #expect(watcher.log.events.map(\.kind) == [.leaderElected])
     watcher.see(4, orders: nil)
-    #expect(watcher.log.losses.isEmpty)
+    #expect(watcher.log.incidents.isEmpty)
     watcher.see(5, orders: nil)
-    #expect(watcher.log.losses.map(\.cause.kind) == [.leaderLost])
+    #expect(watcher.log.incidents.map(\.cause.kind) == [.leaderLost])
 }
 
 @Test("a leader whose node is seen to be down one look later is one loss with its node")
@@ -123,7 +123,7 @@ func nodeSeenLate() {
     watcher.see(1, orders: "a")
     watcher.see(2, orders: nil)
     watcher.see(3, orders: "b", down: "a")
-    #expect(watcher.log.losses.map(\.cause.node) == ["a"])
+    #expect(watcher.log.incidents.map(\.cause.node) == ["a"])
     #expect(watcher.log.events.filter { $0.queue == "orders" }.map(\.kind) == [.leaderLost, .leaderElected])
 }
 
@@ -173,9 +173,9 @@ func beforeFirstLook() throws {
     #expect(first.queues.map { $0.leaderless.last } == [false, true])
     watcher.see(101, orders: "b", down: "a")
     watcher.see(102, orders: "c", down: "b")
-    let loss = FailoverTimeline(watcher.log, width: 40)
-    let now = try #require(loss.window.place(of: 102_000))
-    #expect(loss.queues.allSatisfy { $0.leaderless[(now + 1)...].allSatisfy { $0 == nil } })
+    let incident = FailoverTimeline(watcher.log, width: 40)
+    let now = try #require(incident.window.place(of: 102_000))
+    #expect(incident.queues.allSatisfy { $0.leaderless[(now + 1)...].allSatisfy { $0 == nil } })
 }
 
 @Test("a node that was down and up again between two looks has restarted")
@@ -219,10 +219,10 @@ func backWithItsNode() {
 func firstPoll() {
     var watcher = Watcher()
     watcher.see(1, orders: "b", down: "a")
-    #expect(watcher.log.losses.isEmpty)
+    #expect(watcher.log.incidents.isEmpty)
     #expect(watcher.line("mail")?.leader == nil && watcher.line("mail")?.leaderless.contains(true) == true)
     let report = FailoverReport(watcher.log)
-    #expect(report.down == ["a"] && report.loss == nil)
+    #expect(report.down == ["a"] && report.incident == nil)
     #expect(report.queues.map(\.leader) == ["b", nil])
     #expect(report.stillSafe.contains("Stopped: mail."))
 }

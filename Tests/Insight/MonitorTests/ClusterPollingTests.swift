@@ -104,7 +104,7 @@ func droppedAnswer() throws {
 
 @Test("the queues with the most traffic are watched, replicated ones first, and stay as long as they are there")
 func usualWatchList() {
-    func info(_ name: String, _ type: String, rate: Double) -> QueueInfo {
+    func info(_ name: String, _ type: QueueType, rate: Double) -> QueueInfo {
         var queue = QueueInfo(vhost: "/", name: name)
         queue.type = type
         queue.messageStats = MessageStats()
@@ -190,7 +190,7 @@ func chosenByHandStays() {
 
 @Test("a queue without any traffic gives its place on the watch list to one that has some")
 func idleWatched() {
-    func info(_ name: String, _ type: String, rate: Double?) -> QueueInfo {
+    func info(_ name: String, _ type: QueueType, rate: Double?) -> QueueInfo {
         var queue = QueueInfo(vhost: "/", name: name)
         queue.type = type
         queue.messageStats = MessageStats()
@@ -216,7 +216,7 @@ func idleWatched() {
 
 @Test("classic queues that confirm are watched beside the replicated ones, rather one whose node leads none of those")
 func watchedBesideReplicated() {
-    func info(_ name: String, _ type: String, on node: String, rate: Double?) -> QueueInfo {
+    func info(_ name: String, _ type: QueueType, on node: String, rate: Double?) -> QueueInfo {
         var queue = QueueInfo(vhost: "/", name: name)
         (queue.type, queue.node) = (type, node)
         queue.messageStats = MessageStats()

@@ -5,12 +5,12 @@ import WarrenManagementModel
 
 /// A cluster of three nodes. warren2 crashes at 10,000 ms while publishers send to five queues.
 enum FailoverFixture {
-    static let loss = 10_000.0
+    static let incident = 10_000.0
     static let nodes = ["warren1", "warren2", "warren3"]
 
     /// A queue's confirms from `start` to `now`: `count` every `every` milliseconds, none during `silent`.
     static func confirms(
-        _ name: String, _ type: String, count: Int = 8, every: Double = 10, silent: ClosedRange<Double>? = nil,
+        _ name: String, _ type: QueueType, count: Int = 8, every: Double = 10, silent: ClosedRange<Double>? = nil,
         leader: String?, members: [String]? = nil, online: [String]? = nil, from start: Double = 5_000, now: Double
     ) -> ClusterTimeline.Queue {
         let buckets = Int((now - start) / 10)
@@ -29,14 +29,14 @@ enum FailoverFixture {
         by person: Bool = false, _ text: String = ""
     ) -> ClusterTimeline.Event {
         ClusterTimeline.Event(
-            at: loss + offset, kind: kind, node: node, vhost: queue.map { _ in "/" }, queue: queue, term: term,
+            at: incident + offset, kind: kind, node: node, vhost: queue.map { _ in "/" }, queue: queue, term: term,
             isInjected: person, text: text)
     }
 
     /// The endpoint's answer at a time, with the crash of warren2 in it.
     static func answer(now: Double = 17_000, from start: Double = 5_000) -> ClusterTimeline {
-        let isBefore = now < loss
-        var answer = ClusterTimeline(now: now, wallClock: 1_764_241_334 + (now - loss) / 1_000)
+        let isBefore = now < incident
+        var answer = ClusterTimeline(now: now, wallClock: 1_764_241_334 + (now - incident) / 1_000)
         answer.nodes = nodes.map {
             ClusterTimeline.Node(name: $0, state: $0 == "warren2" && !isBefore ? .crashed : .running)
         }

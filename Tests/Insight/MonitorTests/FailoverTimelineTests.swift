@@ -83,7 +83,7 @@ func nothingToMeasure() {
 @Test("without a loss the picture is the last two seconds")
 func noLoss() {
     let picture = FailoverTimeline(Fixture.recording(now: 9_700), width: 50)
-    #expect(picture.loss == nil)
+    #expect(picture.incident == nil)
     #expect(picture.window.end == 9_700 && picture.window.start == 7_200)
     #expect(picture.queues.allSatisfy { $0.confirms.allSatisfy { ($0 ?? 0) > 0 } })
     #expect(picture.queues.allSatisfy { $0.gap == nil })
@@ -92,9 +92,9 @@ func noLoss() {
 @Test("the window is around the loss, and its cells are as narrow as the outage allows")
 func zoom() {
     let picture = FailoverTimeline(Fixture.recording(), width: 43)
-    #expect(picture.loss?.cause.node == "warren2")
+    #expect(picture.incident?.cause.node == "warren2")
     #expect(picture.window.cell == 20)
-    #expect(picture.window.place(of: Fixture.loss) == 12)
+    #expect(picture.window.place(of: Fixture.incident) == 12)
     #expect(FailoverTimeline(Fixture.recording(), width: 150).window.cell == 10)
     #expect(FailoverWindow(around: 10_000, outage: 1_200, count: 43, precision: 10).cell == 50)
     #expect(FailoverWindow(around: 10_000, outage: 20_000, count: 43, precision: 10).cell == 1_000)
@@ -144,10 +144,10 @@ func severalLosses() {
     answer.events.append(Fixture.event(12_000, .nodeDown, "warren1", by: true, "power lost"))
     answer.events.append(Fixture.event(12_050, .leaderLost, "warren1", queue: "orders.eu"))
     recording.merge(answer)
-    #expect(recording.losses.map(\.at) == [10_000, 22_000])
-    #expect(FailoverTimeline(recording, width: 43).loss?.cause.node == "warren1")
-    let older = FailoverTimeline(recording, width: 43, loss: recording.losses[0])
-    #expect(older.loss?.cause.node == "warren2")
+    #expect(recording.incidents.map(\.at) == [10_000, 22_000])
+    #expect(FailoverTimeline(recording, width: 43).incident?.cause.node == "warren1")
+    let older = FailoverTimeline(recording, width: 43, incident: recording.incidents[0])
+    #expect(older.incident?.cause.node == "warren2")
     #expect(older.queues[0].outage == .ended(from: 9_990, to: 10_080))
 }
 
@@ -162,8 +162,8 @@ func isolate() {
     var recording = ClusterLog()
     recording.merge(answer)
     let picture = FailoverTimeline(recording, width: 43)
-    #expect(recording.losses.count == 1)
-    #expect(picture.loss?.verb(.minority) == "was cut off")
+    #expect(recording.incidents.count == 1)
+    #expect(picture.incident?.verb(.minority) == "was cut off")
     #expect(picture.lanes[0].phases.allSatisfy { $0 == .other || $0 == nil })
     #expect(picture.lanes[1].phases.contains(.cutOff) && picture.lanes[1].phase == .minority)
 }
@@ -192,7 +192,7 @@ func leaderTransfer() {
     var recording = ClusterLog()
     recording.merge(
         ClusterTimeline(now: 10_500, wallClock: 0, events: [Fixture.event(0, .leaderLost, "warren2", queue: "q")]))
-    #expect(recording.losses.first?.verb(.running) == "lost its leader")
+    #expect(recording.incidents.first?.verb(.running) == "lost its leader")
 }
 
 @Test("a node that is restarted is down, then starting, then back")
@@ -279,7 +279,7 @@ func followForLong() {
 func newClock() {
     var recording = Fixture.recording()
     recording.merge(ClusterTimeline(now: 10, wallClock: 0, nodes: [.init(name: "a", state: .running)]))
-    #expect(recording.losses.isEmpty && recording.queues.isEmpty && recording.nodes.count == 1)
+    #expect(recording.incidents.isEmpty && recording.queues.isEmpty && recording.nodes.count == 1)
 }
 
 @Test("what is still safe is said in a sentence")
@@ -331,14 +331,14 @@ func stopsOfWatched() {
         (Fault.link("a", "b", .slow), "has a slow link"), (.link("a", "b", .cut), "lost a link"), (nil, "was cut off"),
     ])
 func linkWords(fault: Fault?, words: String) {
-    let loss = Loss(cause: .init(at: 10, kind: .cut, node: "a", fault: fault, isInjected: true))
-    #expect(loss.verb(.running) == words)
+    let incident = Incident(cause: .init(at: 10, kind: .cut, node: "a", fault: fault, isInjected: true))
+    #expect(incident.verb(.running) == words)
 }
 
 @Test("a node that is cut off from one called uplink-2 has not merely lost a link")
 func linkInName() {
-    let loss = Loss(cause: .init(at: 10, kind: .cut, node: "a", text: "it answers us, but not rabbit@uplink-2"))
-    #expect(loss.verb(.cutOff) == "was cut off" && loss.cause.words.hasPrefix("cut off"))
+    let incident = Incident(cause: .init(at: 10, kind: .cut, node: "a", text: "it answers us, but not rabbit@uplink-2"))
+    #expect(incident.verb(.cutOff) == "was cut off" && incident.cause.words.hasPrefix("cut off"))
 }
 
 @Test("the words of an event say what has happened to a link, and who leads the metadata")

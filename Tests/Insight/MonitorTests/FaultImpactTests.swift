@@ -7,7 +7,7 @@ import WarrenManagementModel
 private let nodes = ["a", "b", "c"].map { ClusterNode(name: $0, state: .running) }
 
 private func queue(
-    _ name: String, _ type: String, leader: String, members: [String]? = nil, mirrors: [String]? = nil,
+    _ name: String, _ type: QueueType, leader: String, members: [String]? = nil, mirrors: [String]? = nil,
     inSync: [String]? = nil
 ) -> QueueInfo {
     var queue = QueueInfo(vhost: "/", name: name)

@@ -7,7 +7,7 @@ import WarrenTestSupport
 @testable import WarrenMonitor
 
 /// What the nodes of a real RabbitMQ have answered during an incident of `Tests/Tools/incidents`, and what was done to them.
-private struct Incident: Decodable {
+private struct RecordedIncident: Decodable {
     struct Fault: Decodable {
         let node: String
         /// The state of the node, or words of an event; "|" separates alternatives.
@@ -33,15 +33,15 @@ extension ClusterObserver {
         record(signal)
     }
 
-    fileprivate var states: [ClusterNode.State] { cluster.nodes.map(\.state) }
+    fileprivate var states: [NodeState] { cluster.nodes.map(\.state) }
 }
 
 @Test(
     "in real incidents each node is named in time, no other node is blamed, and all run again at the end",
-    arguments: try FileManager.default.contentsOfDirectory(atPath: Incident.folder.path()).sorted())
+    arguments: try FileManager.default.contentsOfDirectory(atPath: RecordedIncident.folder.path()).sorted())
 func realIncident(name: String) throws {
     let incident = try JSONDecoder().decode(
-        Incident.self, from: Data(contentsOf: Incident.folder.appending(path: name)))
+        RecordedIncident.self, from: Data(contentsOf: RecordedIncident.folder.appending(path: name)))
     var observer = ClusterObserver.asking
     var said: [(at: Double, node: String, what: String)] = []
     for signal in incident.signals {
@@ -117,7 +117,7 @@ func ownNetworkReturns() {
         ("a", 14_000, .heartbeat(.answers)), ("b", 13_900, .heartbeat(.silent)), ("a", 14_200, .heartbeat(.answers)),
     ]
     let observer = observer(after: blackout + back)
-    #expect(!observer.cluster.nodes.contains(where: \.isAway) && observer.log.losses.isEmpty)
+    #expect(!observer.cluster.nodes.contains(where: \.isAway) && observer.log.incidents.isEmpty)
     #expect(observer.log.unobserved.map(\.from) == [2])
 }
 
@@ -254,11 +254,11 @@ func heldLists() throws {
     let first = try #require(poller.wake(at: .zero).fetches.first)
     let open = poller.finish(first.id, .capabilities(.init(product: .rabbitMQ, version: "4.3.6")), at: .zero).fetches
     #expect(open.map(\.resource) == [.nodes, list])
-    _ = poller.take(Poller.Care(holdsLists: true), endpoint: nil, at: .seconds(3))
+    _ = poller.take(Poller.Precautions(holdsLists: true), endpoint: nil, at: .seconds(3))
     let next = open.flatMap {
         poller.finish($0.id, .failed(.timedOut("a", after: .seconds(20))), at: .seconds(20)).fetches
     }
     #expect(next.map(\.resource) == [.nodes] && poller.capabilities != nil)
-    let again = try #require(poller.take(Poller.Care(), endpoint: nil, at: .seconds(63)).fetches.first)
+    let again = try #require(poller.take(Poller.Precautions(), endpoint: nil, at: .seconds(63)).fetches.first)
     #expect(poller.suspect(again.id, at: .seconds(64)) == list && poller.suspect(again.id, at: .seconds(500)) == nil)
 }

@@ -75,14 +75,14 @@ import WarrenManagementModel
     @Test("a leader that dies with the node that was asked is a loss, seen through the next address")
     func leaderDies() throws {
         var core = core(Cluster())
-        #expect(core.state.endpoint == "a" && core.state.clusterLog.losses.isEmpty)
+        #expect(core.state.endpoint == "a" && core.state.clusterLog.incidents.isEmpty)
         look(&core, Cluster(leader: "rabbit3", down: "rabbit1", deadAddress: "a"), from: 13, to: 25)
         #expect(core.state.endpoint == "b")
         let recording = core.state.clusterLog
         #expect(Set(recording.events.map(\.kind)) == [.leaderLost, .leaderElected, .nodeDown])
-        #expect(recording.losses.count == 1)
+        #expect(recording.incidents.count == 1)
         // The loss may have happened at any time since the last look.
-        #expect(recording.losses.first.map { $0.earliest == 10_000 && $0.at >= 13_000 } == true)
+        #expect(recording.incidents.first.map { $0.earliest == 10_000 && $0.at >= 13_000 } == true)
         let lanes = FailoverTimeline(recording, width: 40).lanes
         #expect(lanes[0].phases.contains(.leader) && lanes[0].phase == .down && lanes[2].phase == .leader)
     }
@@ -93,6 +93,6 @@ import WarrenManagementModel
         let other = ["hare1", "hare2", "hare3"]
         look(&core, Cluster(names: other, leader: "hare1", deadAddress: "a"), from: 13, to: 25)
         #expect(core.state.clusterLog.nodes.map(\.name) == other)
-        #expect(core.state.clusterLog.losses.isEmpty)
+        #expect(core.state.clusterLog.incidents.isEmpty)
     }
 }

@@ -192,8 +192,8 @@ struct DeliveryAuditTests {
 
     @Test("each queue's messages have a mark of their own, so that one moved to another queue is not taken for its own")
     func marks() {
-        let books = DeliveryAudits(DemoFlow.all)
-        #expect(Set(DemoFlow.all.map { books.mark(of: $0.queue) }).count == DemoFlow.all.count)
+        let ledger = DeliveryAudits(DemoFlow.all)
+        #expect(Set(DemoFlow.all.map { ledger.mark(of: $0.queue) }).count == DemoFlow.all.count)
     }
 
     @Test("memory is bounded: what lies too far back is not judged")

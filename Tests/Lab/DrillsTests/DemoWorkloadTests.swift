@@ -33,15 +33,15 @@ struct DemoWorkloadTests {
         await traffic.value
         try await cluster.stop()
         try outcome.get()
-        return workload.books.counts
+        return workload.ledger.counts
     }
 
     /// Waits until each of these queues has new confirms.
     private func confirmsGoOn(of queues: String..., in workload: DemoWorkload) async throws {
         for queue in queues {
-            let before = workload.books.counts(of: queue)?.confirmed ?? 0
+            let before = workload.ledger.counts(of: queue)?.confirmed ?? 0
             try await eventually("confirms of \(queue)", every: .milliseconds(5)) {
-                workload.books.counts(of: queue)?.confirmed ?? 0 > before ? true : nil
+                workload.ledger.counts(of: queue)?.confirmed ?? 0 > before ? true : nil
             }
         }
     }
@@ -61,7 +61,7 @@ struct DemoWorkloadTests {
             }
             let clients = try #require(try await cluster.timeline(seconds: 1).clients)
             #expect(clients.confirmed > 0 && clients.lost == 0)
-            try await eventually("more than 300 confirms") { workload.books.counts.confirmed > 300 ? true : nil }
+            try await eventually("more than 300 confirms") { workload.ledger.counts.confirmed > 300 ? true : nil }
         }
         #expect(counts.confirmed > 300)
         #expect(counts.lost == 0 && counts.duplicated == 0, "\(counts)")
@@ -140,13 +140,13 @@ struct DemoWorkloadTests {
         var endpoint = broker.endpoint
         endpoint.onPurge = { _, queue in workload.purged(queue) }
         try await endpoint.declareQueue(vhost: "/", name: "mail", settings: QueueSettings())
-        _ = workload.books.write("mail") { audit in
+        _ = workload.ledger.write("mail") { audit in
             let number = audit.published(by: 0)
             audit.settled(number, by: 0, isConfirmed: true, at: 0)
         }
-        #expect(workload.books.awaited == 1)
+        #expect(workload.ledger.awaited == 1)
         _ = try await endpoint.purgeQueue(vhost: "/", name: "mail")
-        workload.books.close()
+        workload.ledger.close()
         #expect(workload.counts.confirmed == 1 && workload.counts.lost == 0)
         try await broker.stop()
     }

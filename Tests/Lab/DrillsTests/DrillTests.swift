@@ -193,10 +193,11 @@ struct DrillTests {
     }
 
     @Test("the books count a confirmed message without a delivery as lost, and a second delivery once")
-    func books() {
-        var books = Traffic.Books()
-        for number in books.newNumbers(4).dropLast() { books.confirm(number, at: .now) }
-        for number in [0, 0, 0, 2, 99] { books.process(number) }
-        #expect([books.sent, books.confirmed, books.delivered, books.duplicated, books.missing] == [4, 3, 2, 1, 1])
+    func ledger() {
+        var ledger = Traffic.Ledger()
+        for number in ledger.newNumbers(4).dropLast() { ledger.confirm(number, at: .now) }
+        for number in [0, 0, 0, 2, 99] { ledger.process(number) }
+        #expect(
+            [ledger.sent, ledger.confirmed, ledger.delivered, ledger.duplicated, ledger.missing] == [4, 3, 2, 1, 1])
     }
 }

@@ -90,7 +90,7 @@ import WarrenManagementModel
         let queue = try decode(
             QueueInfo.self,
             #"{"vhost": "/", "name": "undefined", "type": "MQTT QoS 0", "consumers": 0, "consumer_utilisation": 0}"#)
-        #expect(queue.name == "undefined" && queue.type == QueueInfo.mqttQoS0Type && queue.consumerUtilisation == nil)
+        #expect(queue.name == "undefined" && queue.type == .mqttQoS0 && queue.consumerUtilisation == nil)
     }
 
     @Test("a page without statistics has depths and no rates")

@@ -16,7 +16,7 @@ import WarrenManagementModel
 
     private func queue(_ type: String) -> QueueInfo {
         var queue = QueueInfo(vhost: "/", name: "q")
-        queue.type = type
+        queue.type = QueueType(rawValue: type)
         return queue
     }
 

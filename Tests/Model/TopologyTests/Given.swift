@@ -15,7 +15,9 @@ struct Given {
     }
 
     /// The names of the arguments are written without `x-`.
-    static func queue(_ name: String, _ type: String = "classic", _ arguments: [String: JSONValue] = [:]) -> QueueInfo {
+    static func queue(_ name: String, _ type: QueueType = "classic", _ arguments: [String: JSONValue] = [:])
+        -> QueueInfo
+    {
         var queue = QueueInfo(vhost: "/", name: name)
         (queue.type, queue.autoDelete, queue.consumers, queue.effectivePolicyDefinition) = (type, false, 0, [:])
         for (key, value) in arguments { queue.arguments["x-" + key] = value }

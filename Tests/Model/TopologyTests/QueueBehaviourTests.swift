@@ -159,7 +159,8 @@ struct QueueBehaviourTests {
             ("quorum", "4.3.6", 103), ("quorum", "4.2.5", 100), ("quorum", "3.10.8", 100), ("classic", "4.3.6", 100),
         ])
     func bytes(type: String, version: String, size: Int) {
-        let capacity = behaviour(Given.queue("q", type, ["max-length-bytes": 1_000]), version).capacity
+        let capacity = behaviour(Given.queue("q", QueueType(rawValue: type), ["max-length-bytes": 1_000]), version)
+            .capacity
         #expect(capacity?.size(body: 100, properties: 3) == size)
     }
 

@@ -37,7 +37,7 @@ extension Node {
         let home = homeName(of: queue)
         let mirrors = queue.mirroring?.mirrors.map { nodeName($0.node) } ?? []
         return ClusterTimeline.Queue(
-            vhost: id.vhost, name: id.name, type: mirrors.isEmpty ? "classic" : "mirrored", leader: home,
+            vhost: id.vhost, name: id.name, type: mirrors.isEmpty ? .classic : .mirrored, leader: home,
             members: [home] + mirrors)
     }
 }

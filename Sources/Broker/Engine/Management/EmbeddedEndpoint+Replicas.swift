@@ -8,7 +8,7 @@ extension EmbeddedEndpoint: ReplicaInspecting {
     package func replicas(vhost: String, queue: String) async throws(EndpointError) -> [ReplicaStatus] {
         let resource = Self.title(queue: queue, vhost)
         let found: QueueInfo = try await self.queue(vhost: vhost, name: queue)
-        guard found.type == QuorumSettings.type else {
+        guard found.type == .quorum else {
             throw .refused(resource, reason: "it is not a quorum queue")
         }
         let answers: [ReplicaStatus?] = try await askAll { node, reply in

@@ -65,7 +65,7 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
         let known = try await queue(vhost: vhost, name: name, on: loop)
         // Without a state, the queue's contents are on another node.
         guard known.state == nil, let cluster else { return known }
-        if known.type == QuorumSettings.type {
+        if known.type == .quorum {
             return try await quorumQueue(known.id) ?? Self.placeholder(known, isUp: false)
         }
         guard let home = known.node else { return known }

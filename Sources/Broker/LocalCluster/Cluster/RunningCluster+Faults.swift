@@ -109,7 +109,7 @@ extension ClusterLinks.Link {
 
 extension ClusterNode.View {
     /// The state as users see it.
-    var fault: FaultState.State {
+    var fault: NodeState {
         switch phase {
         case .dead: wasStopped ? .stopped : .crashed
         case .paused: .paused

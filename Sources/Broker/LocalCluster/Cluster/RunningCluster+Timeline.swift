@@ -89,7 +89,7 @@ extension RunningCluster: TimelineRecording {
             // leader.
             let best =
                 views.first { $0.node == $0.queue.leader } ?? views.first { $0.queue.leader != nil } ?? views.first
-            var queue = best?.queue ?? ClusterTimeline.Queue(vhost: id.vhost, name: id.name, type: "classic")
+            var queue = best?.queue ?? ClusterTimeline.Queue(vhost: id.vhost, name: id.name, type: .classic)
             queue.online = queue.members.filter { name in running.contains { $0.name == name } }
             if let leader = queue.leader, !queue.online.contains(leader) { queue.leader = nil }
             return queue
@@ -144,7 +144,7 @@ extension RunningCluster: TimelineRecording {
     private static func consequences(
         of events: [ClusterTimeline.Event], for queues: [ClusterTimeline.Queue]
     ) -> [ClusterTimeline.Event] {
-        queues.filter { $0.type == "classic" && $0.members.count == 1 }.flatMap { queue in
+        queues.filter { $0.type == .classic && $0.members.count == 1 }.flatMap { queue in
             events.filter { [$0.node] == queue.members }.compactMap { event in
                 var consequence = ClusterTimeline.Event(
                     at: event.at, kind: .available, node: event.node, vhost: queue.vhost, queue: queue.name)

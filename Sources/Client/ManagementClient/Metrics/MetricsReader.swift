@@ -177,10 +177,10 @@ struct MetricsReader {
     }
 
     /// The type as the management API names it. Prometheus names the Erlang module.
-    private static func type(_ module: Value) -> String {
-        if module.equals("rabbit_classic_queue") { return "classic" }
-        if module.equals("rabbit_quorum_queue") { return "quorum" }
-        return module.equals("rabbit_stream_queue") ? "stream" : module.text
+    private static func type(_ module: Value) -> QueueType {
+        if module.equals("rabbit_classic_queue") { return .classic }
+        if module.equals("rabbit_quorum_queue") { return .quorum }
+        return module.equals("rabbit_stream_queue") ? .stream : QueueType(rawValue: module.text)
     }
 }
 

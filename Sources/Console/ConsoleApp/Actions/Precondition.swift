@@ -1,5 +1,6 @@
 import WarrenManagementModel
 import WarrenMonitor
+import WarrenRecording
 
 typealias Precondition = PreconditionOf<ConsoleState>
 
@@ -57,7 +58,7 @@ extension ConsoleState {
     /// The same for a command that names its object, and so works in every place.
     func refusal(ofAnyPlace action: Action) -> String? {
         let action = action.standIn(self) ?? action
-        if action.isDangerous, let refusal = gate.refusal(at: now) { return refusal }
+        if action.isDangerous, let refusal = writeGuard.refusal(at: now) { return refusal }
         if action.isDangerous, past.shownTime != nil {
             return "old data is shown; press \(keyName(of: .pause)) for live data"
         }

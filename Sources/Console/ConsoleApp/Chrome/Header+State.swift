@@ -1,6 +1,7 @@
 import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
+import WarrenRecording
 import WarrenTerminal
 
 extension Header {
@@ -58,9 +59,9 @@ extension Header {
         if let label = state.settings.label { pieces.append(Piece(text: label, role: .badge)) }
         if state.settings.isReadOnly {
             pieces.append(Piece(text: "read-only", role: .badge))
-        } else if state.gate.lock.isClosed(at: state.now) {
+        } else if state.writeGuard.lock.isClosed(at: state.now) {
             pieces.append(Piece(text: "locked", role: .badge))
-        } else if let rest = state.gate.lock.openFor(at: state.now) {
+        } else if let rest = state.writeGuard.lock.openFor(at: state.now) {
             pieces.append(Piece(text: "unlocked \(Figures.age(rest))", role: .warning))
         }
         if monitor.releases.count > 1 {

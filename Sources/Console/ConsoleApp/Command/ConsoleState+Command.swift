@@ -40,7 +40,7 @@ extension ConsoleState {
                 // The vhost may be new: refresh, so that the next attempt finds it.
                 return [.monitor(.refresh)]
             }
-            return (panel.type.vhostPanel.map { show($0) } ?? []) + pick(vhost: name)
+            return (panel == .overview ? show(.queues) : []) + pick(vhost: name)
         case .context(let name): return switchContext(to: name)
         case .theme(let name):
             guard let found = settings.themes.themes.first(where: { $0.name == name }) else {
@@ -73,15 +73,15 @@ extension ConsoleState {
     }
 
     private mutating func unlock(_ name: String) {
-        if gate.isReadOnly {
+        if writeGuard.isReadOnly {
             status = .note("a read-only console cannot be unlocked")
-        } else if !gate.lock.isClosed(at: now), gate.lock.openFor(at: now) == nil {
+        } else if !writeGuard.lock.isClosed(at: now), writeGuard.lock.openFor(at: now) == nil {
             status = .note("this endpoint is not locked")
-        } else if gate.lock.unlock(name, at: now) {
+        } else if writeGuard.lock.unlock(name, at: now) {
             status = .note("\(name) is unlocked for \(Figures.age(Lock.openTime))")
         } else {
             status = StatusMessage(
-                outcome: .failed, text: "Wrong name '\(name)'. This endpoint is '\(gate.lock.name)'.")
+                outcome: .failed, text: "Wrong name '\(name)'. This endpoint is '\(writeGuard.lock.name)'.")
         }
     }
 }

@@ -19,14 +19,15 @@ extension Form {
     /// Asks for the login of a context, and opens the context with it.
     static func login(to label: ContextLabel, user: String?, refusal: String?, _ state: ConsoleState) -> Form {
         let fields: [Field] = [
-            .text("user", user ?? "").hint("the user at \(label.address)"),
-            .secret("password").hint("for \(label.address); it is not saved"),
+            .text(.user, user ?? "").hint("the user at \(label.address)"),
+            .secret(.password).hint("for \(label.address); it is not saved"),
         ]
         var form = leading("Log in to \(label.name)", verb: "Log in", fields: fields, at: state.now) {
             fields throws(Problem) in
-            let login = Login(user: fields[0].text.trimmingCharacters(in: .whitespaces), password: fields[1].text)
-            if login.user.isEmpty { throw Problem(0, "type the user") }
-            if login.password.isEmpty { throw Problem(1, "type the password") }
+            let login = Login(
+                user: fields[.user].text.trimmingCharacters(in: .whitespaces), password: fields[.password].text)
+            if login.user.isEmpty { throw Problem(.user, "type the user") }
+            if login.password.isEmpty { throw Problem(.password, "type the password") }
             return { $0.switchContext(to: label.name, login: login) }
         }.refused(refusal, at: state.now)
         form.changesBroker = false
@@ -37,13 +38,13 @@ extension Form {
     /// Asks for a new context, and saves it.
     static func context(beside known: [ContextLabel], filled: [Field]? = nil, at now: Duration) -> Form {
         let fields: [Field] = [
-            .text("name").hint("for :context and --context, such as production"),
-            .text("address").hint("such as mq.example:15671 or https://mq.example; one for each node"),
-            .text("user").hint("the password is asked for, and never saved"),
-            .text("CA file").hint("only for a private certificate authority: its PEM file"),
-            .text("tunnel").hint("only if the address needs one: ssh -N -L 15673:localhost:15672 mq.example"),
-            .flag("read-only", false).hint("refuses every change of this broker"),
-            .flag("plain HTTP", false).hint("to another machine: the network can read the password"),
+            .text(.name).hint("for :context and --context, such as production"),
+            .text(.address).hint("such as mq.example:15671 or https://mq.example; one for each node"),
+            .text(.user).hint("the password is asked for, and never saved"),
+            .text(.authorityFile).hint("only for a private certificate authority: its PEM file"),
+            .text(.tunnel).hint("only if the address needs one: ssh -N -L 15673:localhost:15672 mq.example"),
+            .flag(.readOnly, false).hint("refuses every change of this broker"),
+            .flag(.plainHTTP, false).hint("to another machine: the network can read the password"),
         ]
         var form = leading("Add a context", verb: "Save", fields: filled ?? fields, at: now) { fields throws(Problem) in
             let request = try saving(fields, beside: known)
@@ -54,38 +55,41 @@ extension Form {
     }
 
     private static func saving(_ fields: [Field], beside known: [ContextLabel]) throws(Problem) -> SaveContext {
-        let texts = fields.map { $0.text.trimmingCharacters(in: .whitespaces) }
-        if texts[0].isEmpty || texts[0].contains(where: \.isWhitespace) {
-            throw Problem(0, "type a name without spaces")
+        func text(_ key: FieldKey) -> String { fields[key].text.trimmingCharacters(in: .whitespaces) }
+        if text(.name).isEmpty || text(.name).contains(where: \.isWhitespace) {
+            throw Problem(.name, "type a name without spaces")
         }
-        if known.contains(where: { $0.name == texts[0] }) { throw Problem(0, "there is a context \(texts[0]) already") }
-        var new = NewContext(name: texts[0], urls: try urls(in: texts[1], isPlain: fields[6].isOn))
-        (new.user, new.tunnelCommand) = (texts[2], texts[4])
+        if known.contains(where: { $0.name == text(.name) }) {
+            throw Problem(.name, "there is a context \(text(.name)) already")
+        }
+        var new = NewContext(name: text(.name), urls: try urls(in: text(.address), isPlain: fields[.plainHTTP].isOn))
+        (new.user, new.tunnelCommand) = (text(.user), text(.tunnel))
         // In the file a relative path would begin at the file's folder.
-        let isKept = texts[3].isEmpty || texts[3].hasPrefix("~/")
-        new.authorities = isKept ? texts[3] : URL(filePath: texts[3]).path(percentEncoded: false)
-        (new.isReadOnly, new.isInsecure) = (fields[5].isOn, fields[6].isOn)
+        let isKept = text(.authorityFile).isEmpty || text(.authorityFile).hasPrefix("~/")
+        new.authorities =
+            isKept ? text(.authorityFile) : URL(filePath: text(.authorityFile)).path(percentEncoded: false)
+        (new.isReadOnly, new.isInsecure) = (fields[.readOnly].isOn, fields[.plainHTTP].isOn)
         do throws(FileError) {
             return SaveContext(context: new, label: ContextLabel(try new.checked()), fields: fields)
         } catch {
-            throw Problem(error.field == "contexts" ? 0 : 1, error.reason)
+            throw Problem(error.field == "contexts" ? .name : .address, error.reason)
         }
     }
 
     private static func urls(in text: String, isPlain: Bool) throws(Problem) -> [String] {
-        if text.contains("@") { throw Problem(1, "an address has no login; type the user in the next field") }
+        if text.contains("@") { throw Problem(.address, "an address has no login; type the user in the next field") }
         var urls: [String] = []
         for word in text.split(whereSeparator: { $0 == " " || $0 == "," }) {
             let address: BrokerAddress
             do { address = try BrokerAddress(String(word), allowsInsecure: isPlain) } catch {
-                throw Problem(1, error.description)
+                throw Problem(.address, error.description)
             }
             if address.showsPassword, !isPlain {
-                throw Problem(6, "\(address.name) is another machine: use https, or allow plain HTTP")
+                throw Problem(.plainHTTP, "\(address.name) is another machine: use https, or allow plain HTTP")
             }
             urls.append(isPlain ? address.url(like: "http://") : address.urls[0])
         }
-        if urls.isEmpty { throw Problem(1, "type the address of the management API, such as mq.example:15671") }
+        if urls.isEmpty { throw Problem(.address, "type the address of the management API, such as mq.example:15671") }
         return urls
     }
 }

@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenConfig
 import WarrenManagementModel
 import WarrenMonitor

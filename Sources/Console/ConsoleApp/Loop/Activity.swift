@@ -23,7 +23,7 @@ struct Activity {
 extension ConsoleState {
     /// The work of all panels, the most important first.
     var activities: [Activity] {
-        let all = PanelID.all.compactMap { $0.type.activity(self) }
+        let all = PanelID.inBackground.compactMap { $0.activity(self) }
         return all.filter { !$0.stopsOnSwitch } + all.filter(\.stopsOnSwitch)
     }
 
@@ -36,7 +36,9 @@ extension ConsoleState {
 
     /// Stops the work of the open panel, or else the most important work, or else the wait for an unknown result.
     mutating func stopActivity() -> [Effect] {
-        if let activity = panel.type.activity(self) ?? activities.first { return activity.stop(&self) }
+        if let activity = (panel.type as? any BackgroundPanel.Type)?.activity(self) ?? activities.first {
+            return activity.stop(&self)
+        }
         stopWaiting()
         return []
     }

@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenDrillModel
 import WarrenManagementModel
 import WarrenMessagesModel

@@ -1,5 +1,7 @@
+package import WarrenChanges
 package import WarrenDrillModel
 import WarrenManagementModel
+package import WarrenRecording
 
 /// What the console's runner needs besides its brokers.
 package struct ConsoleOptions: Sendable {

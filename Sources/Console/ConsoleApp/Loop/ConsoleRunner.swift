@@ -1,8 +1,10 @@
 import Foundation
+import WarrenChanges
 import WarrenConfig
 import WarrenDrillModel
 import WarrenManagementModel
 import WarrenMonitor
+import WarrenRecording
 package import WarrenTerminal
 
 /// Runs the console on a terminal: the only part with side effects.
@@ -92,12 +94,12 @@ struct Session {
     /// The preferences as they were last saved; nil while they have not changed since.
     var savedPreferences: Preferences?
 
-    private var desk: Desk { Desk(screen: screen, mailbox: mailbox) }
+    private var terminalSession: TerminalSession { TerminalSession(screen: screen, mailbox: mailbox) }
 
     /// Handles an input. Returns how the console ends; nil if it goes on.
     mutating func handle(_ event: InputEvent, _ state: inout ConsoleState) -> ConsoleRunner.End? {
         if case .terminate(let signal) = event { return .signal(signal) }
-        update(&state, desk.event(for: event))
+        update(&state, terminalSession.event(for: event))
         return hasQuit ? .quit : nil
     }
 
@@ -105,7 +107,7 @@ struct Session {
         if case .monitor = event { awaitsPage = false }
         if case .performed = event { pendingChanges -= 1 }
         if case .performed(let mutation, .success(.moved(let tally, _))) = event, tally.isComplete,
-            mutation.words.verb == "purge"
+            mutation.kind == .purge
         {
             broker.onPurgeWithCopy?(mutation.target.vhost, mutation.target.name)
         }
@@ -151,7 +153,7 @@ struct Session {
             // Before any other event, which would find the browser idle.
             update(&state, .edited(result))
             mailbox.post(.resize(screen.size))
-        case .copy, .export, .save, .redraw, .suspend: desk.run(effect)
+        case .copy, .export, .save, .redraw, .suspend: terminalSession.run(effect)
         case .openContext(let ticket, let name, let login): openContext(name, login: login, ticket)
         case .showContext(let name): wantedContext = name
         case .notify(let notice): notify(notice)

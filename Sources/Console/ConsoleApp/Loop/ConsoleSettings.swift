@@ -1,3 +1,4 @@
+import WarrenChanges
 package import WarrenConfig
 package import WarrenManagementModel
 package import WarrenMonitor

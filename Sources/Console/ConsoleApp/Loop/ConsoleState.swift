@@ -1,5 +1,6 @@
 import WarrenManagementModel
 package import WarrenMonitor
+import WarrenRecording
 package import WarrenTerminal
 
 /// The whole state of the console at one moment. A pure value: ``update(_:at:)`` changes it, ``render(_:)`` draws it.
@@ -28,7 +29,7 @@ package struct ConsoleState: Sendable {
     /// Whether this is a snapshot to print, without keys and selection.
     var isSnapshot = false
     /// Decides whether changes are allowed.
-    @Indirect var gate: Gate
+    @Indirect var writeGuard: WriteGuard
     /// The page of queues to ask for. Its vhost is that of every list.
     var pageRequest: QueuePageRequest
     private var lists: [PanelID: ObjectList] = [:]
@@ -84,9 +85,9 @@ package struct ConsoleState: Sendable {
     /// Creates the state of a console before the first answer.
     package init(settings: ConsoleSettings, monitor: MonitorState, size: Size, panel: PanelID = .overview) {
         self.settings = settings
-        var gate = Gate(isReadOnly: settings.isReadOnly, lock: settings.lock)
-        if settings.context?.isReadOnly == true { gate.readOnlyContext = settings.context?.name }
-        self.gate = gate
+        var writeGuard = WriteGuard(isReadOnly: settings.isReadOnly, lock: settings.lock)
+        if settings.context?.isReadOnly == true { writeGuard.readOnlyContext = settings.context?.name }
+        self.writeGuard = writeGuard
         bell = Bell(settings.notify)
         self.monitor = monitor
         self.size = size

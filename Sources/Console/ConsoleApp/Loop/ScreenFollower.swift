@@ -1,6 +1,7 @@
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenPattern
+import WarrenRecording
 import WarrenTerminal
 
 /// Tells the monitor what the screen shows, so that it requests no more than that.
@@ -16,8 +17,8 @@ struct ScreenFollower: Sendable {
         if wanted != dialogResources, !wanted.symmetricDifference(dialogResources).isSubset(of: state.panel.resources) {
             commands.append(.show(state.panel.resources.union(wanted)))
         }
-        let detailed = state.isSelectionResting ? state.panel.type.detailed(state) : nil
-        let opened = detailed.flatMap { state.panel.type.request($0, state) }
+        let detailed = state.isSelectionResting ? state.panel.list?.detailed(state) : nil
+        let opened = detailed.flatMap { state.panel.list?.request($0, state) }
         if opened != detail { commands.append(.open(opened)) }
         // A changed filter is sent at once; changed rows and charts when the selection rests.
         var shown = focus
@@ -60,7 +61,7 @@ extension ConsoleState {
         // Small charts under a list fill from the polls: they are not worth a request for each selected row.
         let hasPreview = panel == .queues && isTall
         guard let ref = list.opened ?? (hasPreview ? list.selection : nil) else { return nil }
-        return ref.panel.type.charts(ref, monitor).first?.subject
+        return ref.charts(monitor).first?.subject
     }
 }
 

@@ -2,6 +2,7 @@ import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenMonitor
+import WarrenRecording
 import WarrenTerminal
 
 /// The way to the goal of a step, from any panel and any dialog.
@@ -118,7 +119,7 @@ extension Tour.Step {
     }
 
     private static func move(inDeclareForm form: Form) -> String {
-        if form.focus == 0, form.fields[0].text.isEmpty { return "type a name" }
+        if form.focused?.key == .name, form.fields[.name].text.isEmpty { return "type a name" }
         return form.focus == form.cancel ? "press tab" : form.problem == nil ? "press enter" : "press esc"
     }
 
@@ -129,7 +130,9 @@ extension Tour.Step {
             return form.focus == form.cancel ? "press tab" : "press enter"
         }
         // With the right kind of target, another field is wrong: a new form is the shortest way.
-        guard form.fields[0].text.isEmpty, form.fields[1].text != "their origin" else { return "press esc" }
-        return form.focus == 1 ? "press space" : "press tab"
+        guard form.fields[.target].text.isEmpty, form.fields[.targetType].chosen(Form.TargetType.self) != .origin else {
+            return "press esc"
+        }
+        return form.focused?.key == .targetType ? "press space" : "press tab"
     }
 }

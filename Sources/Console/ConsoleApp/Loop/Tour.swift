@@ -33,12 +33,12 @@ struct Tour: Sendable {
     }
 
     /// Takes note of a change that the broker has made.
-    mutating func see(_ mutation: Mutation, _ result: MutationResult, by action: Action?, at now: Duration) {
+    mutating func observe(_ mutation: Mutation, _ result: MutationResult, by action: Action?, at now: Duration) {
         lastChange = (action, now)
         if mutation.creates?.panel == .queues { done.insert(.declare) }
         switch result {
         case .removed where mutation.target == Self.full: done.insert(.purge)
-        case .moved where mutation.target == Self.full && mutation.words.verb == "purge": done.insert(.purge)
+        case .moved where mutation.target == Self.full && mutation.kind == .purge: done.insert(.purge)
         case .moved(let tally, let order)
         where order.from == Self.deadLetters && order.target == .origin && tally.moved > 0:
             done.insert(.sendBack)
@@ -52,7 +52,7 @@ struct Tour: Sendable {
     }
 
     /// Takes note of the broker's state.
-    mutating func see(_ state: ConsoleState) {
+    mutating func observe(_ state: ConsoleState) {
         let monitor = state.liveMonitor
         if monitor.deadNode != nil {
             done.insert(.crash)

@@ -89,7 +89,7 @@ extension ConsoleState {
     mutating func send(_ mutation: Mutation) -> [Effect] {
         closeDialog()
         // Check again before sending: the lock may have closed, or nodes may have gone, while the dialog was open.
-        if !mutation.onlyReads, let refusal = gate.refusal(at: now) ?? lastAction.flatMap(majorityRefusal) {
+        if !mutation.onlyReads, let refusal = writeGuard.refusal(at: now) ?? lastAction.flatMap(majorityRefusal) {
             status = .note("\(mutation.words.verb): \(refusal)")
             return []
         }

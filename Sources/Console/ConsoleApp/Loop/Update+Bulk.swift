@@ -50,7 +50,7 @@ extension ConsoleState {
     /// Begins the changes that the user has confirmed.
     fileprivate mutating func start(_ bulk: BulkDialog) -> [Effect] {
         let verb = bulk.button.lowercased()
-        if let refusal = gate.refusal(at: now) ?? lastAction.flatMap(majorityRefusal) {
+        if let refusal = writeGuard.refusal(at: now) ?? lastAction.flatMap(majorityRefusal) {
             status = .note("\(bulk.button): \(refusal)")
             return []
         }

@@ -1,5 +1,6 @@
 import WarrenManagementModel
 import WarrenMonitor
+import WarrenRecording
 
 /// Going back and forward in time.
 extension ConsoleState {

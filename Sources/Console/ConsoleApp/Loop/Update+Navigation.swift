@@ -11,7 +11,7 @@ extension ConsoleState {
         guard keyScope.isDetail else {
             return moveInList(by: step.lines(height: listLayout.rowCount))
         }
-        let height = panel.type.detailHeight(self)
+        let height = panel.list?.detailHeight(self) ?? 0
         list.detail.move(by: step.lines(height: height), in: detailLines, height: height)
         return []
     }
@@ -27,10 +27,10 @@ extension ConsoleState {
 
     /// Goes to the next or the previous section of a detail.
     mutating func turnPane(_ step: Int) {
-        if panel.type.paneStarts.count > 1 {
+        if panel.paneStarts.count > 1 {
             list.turnPane(step)
         } else {
-            list.detail.turn(step, in: detailLines, height: panel.type.detailHeight(self))
+            list.detail.turn(step, in: detailLines, height: panel.list?.detailHeight(self) ?? 0)
         }
     }
 

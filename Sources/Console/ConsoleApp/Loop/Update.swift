@@ -2,6 +2,7 @@ import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenMonitor
+import WarrenRecording
 import WarrenTerminal
 
 extension ConsoleState {
@@ -46,7 +47,7 @@ extension ConsoleState {
         }
         effects += settle()
         if var tour {
-            tour.see(self)
+            tour.observe(self)
             self.tour = tour
         }
         return effects
@@ -75,7 +76,7 @@ extension ConsoleState {
         let isLive = monitor.status == .live && !monitor.isPaused && past.shownTime == nil && playback == nil
         return isIdle && isLive && ![.messages, .contexts, .events].contains(panel)
             && monitor.cluster.nodes.allSatisfy(\.isServing)
-            && !hasWork && gate.lock.openFor(at: now) == nil
+            && !hasWork && writeGuard.lock.openFor(at: now) == nil
             && bell?.hasWaiting != true
     }
 
@@ -96,7 +97,7 @@ extension ConsoleState {
             updateList(of: .queues)
         }
         if panel != .queues { updateList(of: panel) }
-        for panel in PanelID.all { panel.type.afterAnswer(&self) }
+        for panel in PanelID.inBackground { panel.afterAnswer(&self) }
         updateOverview(hasSameLists: hasSameLists)
         if let detail = openDetail { list.detail.settle(detail.lines) }
     }
@@ -119,7 +120,7 @@ extension ConsoleState {
         list.settleWindow(height: listLayout.rowCount)
         let state = self
         var effects = follower.follow(state).map(Effect.monitor)
-        for panel in PanelID.all { effects += panel.type.afterEvent(&self) }
+        for panel in PanelID.inBackground { effects += panel.afterEvent(&self) }
         effects += ringBell()
         effects += checkUnknownResults() + settlePreview() + settleBulkDialog()
         if var confirmation = dialog as? ConfirmDialog {
@@ -155,7 +156,7 @@ extension ConsoleState {
     private mutating func performed(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>) -> [Effect] {
         watch(mutation, after: result)
         log(mutation, result)
-        if case .success(let made) = result { tour?.see(mutation, made, by: lastAction, at: now) }
+        if case .success(let made) = result { tour?.observe(mutation, made, by: lastAction, at: now) }
         if bulkRun?.sent == mutation {
             if mutation.job != nil { mutation.didEnd(&self, result) }
             bulkRun?.record(result)

@@ -3,7 +3,8 @@ import WarrenManagementModel
 import WarrenMonitor
 import WarrenTerminal
 
-/// A panel: what it polls, which actions it offers and how it draws. Only ``title`` has no default.
+/// A panel: what it polls, which actions it offers and how it draws. Only ``title`` and ``draw(_:_:)`` have no default. Most
+/// panels are a ``ListPanel``.
 ///
 /// A value of the type is the panel's own state. The console keeps one for each broker, as `state[Self.self]`. The
 /// requirements are static, because a panel that changes the console cannot be a part of the console at the same time.
@@ -33,10 +34,6 @@ protocol Panel: Sendable {
     static var hides: HiddenObjects { get }
     /// Whether its objects belong to a vhost, so that choosing another vhost closes the open one.
     static var isPerVhost: Bool { get }
-    /// The panel that `:vhost NAME` opens instead of this one; nil to stay.
-    static var vhostPanel: PanelID? { get }
-    /// The objects that it lists; nil if it is no list. The console keeps the selection, the filter and the order.
-    static var listing: Listing? { get }
 
     /// When its data arrived, whether they are old, and the last error.
     static func freshness(_ state: ConsoleState) -> Freshness
@@ -44,10 +41,6 @@ protocol Panel: Sendable {
     static func refusal(_ state: ConsoleState) -> EndpointError?
     /// Adds its data to a snapshot in JSON.
     static func write(_ state: ConsoleState, to document: inout SnapshotDocument)
-    /// The object whose whole detail is on the screen; by default the open one.
-    static func detailed(_ state: ConsoleState) -> ObjectRef?
-    /// What to request of that object besides the list; nil if the list is enough.
-    static func request(_ ref: ObjectRef, _ state: ConsoleState) -> DetailTarget?
     /// The connection that an object belongs to; nil if it belongs to none.
     static func client(_ ref: ObjectRef, _ monitor: MonitorState) -> Client?
 
@@ -66,32 +59,11 @@ protocol Panel: Sendable {
     static func click(column: Int, row: Int, _ state: inout ConsoleState) -> [Effect]?
     /// Overrides a common action, such as moving. Returns nil to run the action as usual.
     static func perform(_ action: Action, _ state: inout ConsoleState) -> [Effect]?
-    /// Runs for each new state of the monitor, also while another panel is open.
-    static func afterAnswer(_ state: inout ConsoleState)
-    /// Runs after each event, also while another panel is open.
-    static func afterEvent(_ state: inout ConsoleState) -> [Effect]
-    /// Its work that goes on while other panels are open; nil if there is none.
-    static func activity(_ state: ConsoleState) -> Activity?
 
     // MARK: Drawing
 
-    /// The line that is selected first in each part of a detail. Only one part at a time receives the keys.
-    static var paneStarts: [Int] { get }
-
     /// Draws the panel, or the object that is open in it. The whole canvas is the panel's, and may have any size.
     static func draw(_ state: ConsoleState, _ canvas: inout Canvas)
-    /// Draws the open object of a list.
-    static func drawDetail(_ ref: ObjectRef, _ state: ConsoleState, _ canvas: inout Canvas)
-    /// What is shown of one object; nil if the object is not loaded or no longer exists.
-    static func detail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDetail?
-    /// What is shown of the selected object under the list.
-    static func preview(_ ref: ObjectRef, _ state: ConsoleState) -> Preview
-    /// How many lines of the open detail are on the screen.
-    static func detailHeight(_ state: ConsoleState) -> Int
-    /// The charts of one object over the last minute.
-    static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart]
-    /// What a tall screen shows under the detail and the charts of an object.
-    static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings
 }
 
 extension Panel {
@@ -99,21 +71,12 @@ extension Panel {
     static var polls: Set<Resource> { [] }
     static var hides: HiddenObjects { .nothing }
     static var isPerVhost: Bool { true }
-    static var vhostPanel: PanelID? { nil }
-    static var listing: Listing? { nil }
     static var actions: PanelActions { PanelActions() }
     static var noTarget: String { "nothing is selected" }
-    static var paneStarts: [Int] { [0] }
 
-    static func freshness(_ state: ConsoleState) -> Freshness {
-        listing?.freshness(state) ?? Freshness(state.monitor.overview)
-    }
-    static func refusal(_ state: ConsoleState) -> EndpointError? { listing?.refusal(state) }
-    static func write(_ state: ConsoleState, to document: inout SnapshotDocument) {
-        listing?.write(state, title.name, &document)
-    }
-    static func detailed(_ state: ConsoleState) -> ObjectRef? { state.list.opened }
-    static func request(_ ref: ObjectRef, _ state: ConsoleState) -> DetailTarget? { nil }
+    static func freshness(_ state: ConsoleState) -> Freshness { Freshness(state.monitor.overview) }
+    static func refusal(_ state: ConsoleState) -> EndpointError? { nil }
+    static func write(_ state: ConsoleState, to document: inout SnapshotDocument) {}
     static func client(_ ref: ObjectRef, _ monitor: MonitorState) -> Client? { nil }
     static func target(_ state: ConsoleState) -> ObjectRef? { state.list.target }
     static func perform(_ action: Action, _ state: inout ConsoleState) -> [Effect]? { nil }
@@ -121,20 +84,22 @@ extension Panel {
         action.needsSelection && target(state) == nil ? noTarget : nil
     }
     static func click(column: Int, row: Int, _ state: inout ConsoleState) -> [Effect]? { nil }
+}
+
+/// A panel that also works while another one is open.
+protocol BackgroundPanel: Panel {
+    /// Runs for each new state of the monitor.
+    static func afterAnswer(_ state: inout ConsoleState)
+    /// Runs after each event.
+    static func afterEvent(_ state: inout ConsoleState) -> [Effect]
+    /// Its work that goes on while other panels are open; nil if there is none.
+    static func activity(_ state: ConsoleState) -> Activity?
+}
+
+extension BackgroundPanel {
     static func afterAnswer(_ state: inout ConsoleState) {}
     static func afterEvent(_ state: inout ConsoleState) -> [Effect] { [] }
     static func activity(_ state: ConsoleState) -> Activity? { nil }
-    static func draw(_ state: ConsoleState, _ canvas: inout Canvas) { ObjectListView.draw(state, &canvas) }
-    static func drawDetail(_ ref: ObjectRef, _ state: ConsoleState, _ canvas: inout Canvas) {
-        ObjectDetailView.draw(ref, state, &canvas)
-    }
-    static func detail(_ ref: ObjectRef, _ state: ConsoleState) -> ObjectDetail? { nil }
-    static func preview(_ ref: ObjectRef, _ state: ConsoleState) -> Preview {
-        Preview(detail: detail(ref, state), charts: charts(ref, state.monitor))
-    }
-    static func detailHeight(_ state: ConsoleState) -> Int { ObjectDetailView.height(state) }
-    static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] { [] }
-    static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings { .queues("Queues", state) }
 }
 
 /// What a panel is called.

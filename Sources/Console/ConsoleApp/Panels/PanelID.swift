@@ -10,6 +10,8 @@ package struct PanelID: Hashable, Sendable, CustomStringConvertible {
         .federationLinks, .featureFlags, .deprecatedFeatures, .diagnosis, .audit, .drills, .events,
     ]
 
+    static let inBackground = all.compactMap { $0.type as? any BackgroundPanel.Type }
+
     let type: any Panel.Type
 
     init(_ type: any Panel.Type) { self.type = type }
@@ -19,7 +21,11 @@ package struct PanelID: Hashable, Sendable, CustomStringConvertible {
     /// The name, for reports of tests and the help of the command line.
     package var description: String { name }
     var key: Key? { type.title.key }
-    var listing: Listing? { type.listing }
+    /// Nil for a panel that is no list.
+    var list: (any ListPanel.Type)? { type as? any ListPanel.Type }
+    var listing: Listing? { list?.listing }
+    /// The line that is selected first in each part of a detail.
+    var paneStarts: [Int] { list?.paneStarts ?? [0] }
 
     /// What the monitor polls while the panel is open. The header and other panels show the first three too.
     var resources: Set<Resource> { type.polls.union([.overview, .nodes, .queues]) }

@@ -1,4 +1,5 @@
 import Foundation
+import WarrenChanges
 import WarrenConfig
 
 /// Keeps the ``Preferences`` in `console.json`. The file is state: Warren never writes the user's configuration.

@@ -54,7 +54,7 @@ struct Bell: Sendable {
     }
 
     /// Takes the alarms that a broker has now.
-    mutating func see(_ alarms: [Verdict.Line], on context: String?, at now: Duration) {
+    mutating func observe(_ alarms: [Verdict.Line], on context: String?, at now: Duration) {
         var source = sources[context] ?? Source(since: now)
         let waited = Set(source.waiting.map(\.problem.key))
         for line in source.present { source.known[line.problem.key]?.seenAt = now }
@@ -115,7 +115,7 @@ extension ConsoleState {
         let live = liveMonitor
         if bell.seen.revision != live.problems.revision, live.nodes.sampledAt != nil || live.nodes.error != nil {
             bell.seen.revision = live.problems.revision
-            bell.see(
+            bell.observe(
                 Muting(preferences, settings, live).verdict(live.problems, vhost: pageRequest.vhost).alarms, on: nil,
                 at: now)
         }
@@ -123,7 +123,7 @@ extension ConsoleState {
         guard bell.seen.answers != contextList.lines.map(\.answeredAt) else { return }
         bell.seen.answers = contextList.lines.map(\.answeredAt)
         for line in contextList.lines where !line.isShown && line.answeredAt.map({ $0 >= since }) == true {
-            bell.see(line.problems, on: line.label.name, at: now)
+            bell.observe(line.problems, on: line.label.name, at: now)
         }
     }
 

@@ -1,4 +1,5 @@
 import Foundation
+package import WarrenChanges
 package import WarrenDiagnosis
 package import WarrenManagementModel
 package import WarrenMonitor

@@ -1,6 +1,8 @@
 import Foundation
+package import WarrenChanges
 import WarrenManagementModel
 import WarrenMonitor
+import WarrenRecording
 import WarrenTerminal
 
 /// Takes what a console has seen to the disk: its events, and the recording if there is one.

@@ -3,6 +3,7 @@ import WarrenDiagnosis
 import WarrenDrillModel
 import WarrenManagementModel
 import WarrenMonitor
+import WarrenRecording
 import WarrenTerminal
 
 extension Recording {
@@ -199,15 +200,16 @@ private struct Report {
                 [name, "\(begin(of: period)) on \(period.begin.node)", length(of: period), "not measured"]
             }
         }
-        let losses = last.clusterLog.losses
-        return losses.enumerated().flatMap { number, loss -> [[String]] in
-            let next = losses.dropFirst(number + 1).first?.earliest ?? .infinity
-            let until = min(next, loss.at + 50_000)
+        let incidents = last.clusterLog.incidents
+        return incidents.enumerated().flatMap { number, incident -> [[String]] in
+            let next = incidents.dropFirst(number + 1).first?.earliest ?? .infinity
+            let until = min(next, incident.at + 50_000)
             let place = max(
                 moments.lastIndex { $0.timeline.now < until } ?? 0,
-                moments.firstIndex { $0.timeline.now >= loss.at } ?? 0)
-            let timeline = FailoverTimeline(recording.past.state(at: place).clusterLog, width: 1, loss: loss)
-            let failure = "\(clock(last.clusterLog.wallClock(at: loss.at))) \(loss.cause.subject) \(loss.verb(nil))"
+                moments.firstIndex { $0.timeline.now >= incident.at } ?? 0)
+            let timeline = FailoverTimeline(recording.past.state(at: place).clusterLog, width: 1, incident: incident)
+            let failure =
+                "\(clock(last.clusterLog.wallClock(at: incident.at))) \(incident.cause.subject) \(incident.verb(nil))"
             // The outages of the probe's queues are measured, and stand with its messages.
             return timeline.queues.filter { !$0.id.name.hasPrefix(ProbeReading.prefix) }.filter {
                 $0.leaderlessTime != nil || $0.outage.gap != nil || $0.wasDown

@@ -1,5 +1,6 @@
 import WarrenManagementModel
 import WarrenMonitor
+import WarrenRecording
 package import WarrenTerminal
 
 /// Where a replay stands, and how it moves.
@@ -66,7 +67,7 @@ extension Recording {
         let waker = try Waker()
         let screen = try Screen(options: Screen.Options(logPath: nil, hasMouse: true), waker: waker)
         defer { screen.close() }
-        let desk = Desk(screen: screen, mailbox: Mailbox<ConsoleEvent>(waker: waker))
+        let terminalSession = TerminalSession(screen: screen, mailbox: Mailbox<ConsoleEvent>(waker: waker))
         var state = ConsoleState(replaying: self, settings: settings, size: screen.size)
         state.glyphs = screen.glyphs
         let start = ContinuousClock.now
@@ -75,13 +76,13 @@ extension Recording {
             var events: [ConsoleEvent] = []
             for input in screen.events(timeout: .milliseconds(200)) {
                 if case .terminate(let signal) = input { return .signal(signal) }
-                events.append(desk.event(for: input))
+                events.append(terminalSession.event(for: input))
             }
-            for event in events + desk.mailbox.drain() + [.tick] {
+            for event in events + terminalSession.mailbox.drain() + [.tick] {
                 for effect in state.update(event, at: .now - start) {
                     if effect == .quit { return .quit }
                     // Every other effect is for a broker, and there is none.
-                    desk.run(effect)
+                    terminalSession.run(effect)
                 }
             }
         }

@@ -2,14 +2,14 @@ package import WarrenTerminal
 
 extension FormOf {
     /// One line of a form.
-    package struct Field: Sendable {
+    package struct Field: FormField {
         package enum Value: Sendable {
             case text(TextField)
             case choice([String], Int)
             case flag(Bool)
         }
 
-        package let label: String
+        package let key: FieldKey
         package var value: Value
         /// What to enter, shown while the field is focused.
         package private(set) var hint: String?
@@ -26,25 +26,27 @@ extension FormOf {
         /// The texts to recall, the next one first.
         private var earlier: [String] = []
 
-        private init(_ label: String, _ value: Value) {
-            self.label = label
+        private init(_ key: FieldKey, _ value: Value) {
+            self.key = key
             self.value = value
         }
 
-        package static func text(_ label: String, _ text: String = "") -> Field {
-            Field(label, .text(TextField(text: text, maximumLength: maxText)))
+        package init(missing key: FieldKey) { self = .text(key) }
+
+        package static func text(_ key: FieldKey, _ text: String = "") -> Field {
+            Field(key, .text(TextField(text: text, maximumLength: maxText)))
         }
 
         /// A suggested text that the user can accept or type over.
-        package static func suggestion(_ label: String, _ text: String) -> Field {
-            var field = Field.text(label, text)
+        package static func suggestion(_ key: FieldKey, _ text: String) -> Field {
+            var field = Field.text(key, text)
             field.isSuggestion = true
             return field
         }
 
         /// A text of several lines. ctrl-p takes one of the `earlier` texts after the other.
-        package static func lines(_ label: String, earlier: [String]) -> Field {
-            var field = Field(label, .text(TextField(maximumLength: maxText, takesLines: true)))
+        package static func lines(_ key: FieldKey, earlier: [String]) -> Field {
+            var field = Field(key, .text(TextField(maximumLength: maxText, takesLines: true)))
             field.earlier = earlier
             return field.hint(
                 "^n begins a new line; a paste keeps its lines." + (earlier.isEmpty ? "" : " ^p takes an earlier one."))
@@ -60,17 +62,24 @@ extension FormOf {
         }
 
         /// A password.
-        package static func secret(_ label: String) -> Field {
-            var field = Field.text(label)
+        package static func secret(_ key: FieldKey) -> Field {
+            var field = Field.text(key)
             field.isSecret = true
             return field
         }
 
-        package static func choice(_ label: String, _ choices: [String], _ chosen: String? = nil) -> Field {
-            Field(label, .choice(choices, chosen.flatMap(choices.firstIndex) ?? 0))
+        package static func choice(_ key: FieldKey, _ choices: [String], _ chosen: String? = nil) -> Field {
+            Field(key, .choice(choices, chosen.flatMap(choices.firstIndex) ?? 0))
         }
 
-        package static func flag(_ label: String, _ isOn: Bool) -> Field { Field(label, .flag(isOn)) }
+        /// A choice among the cases of an enum, whose raw values are shown. ``chosen(_:)`` reads it.
+        package static func choice<Option: RawRepresentable<String>>(
+            _ key: FieldKey, _ options: [Option], _ chosen: Option? = nil
+        ) -> Field {
+            choice(key, options.map(\.rawValue), chosen?.rawValue)
+        }
+
+        package static func flag(_ key: FieldKey, _ isOn: Bool) -> Field { Field(key, .flag(isOn)) }
 
         /// The same field with a line that says what to enter.
         package func hint(_ hint: String) -> Field {
@@ -106,7 +115,7 @@ extension FormOf {
         package static var maxText: Int { 50_000 }
 
         /// Whether a field keeps a text as it is. Line ends, tabs and what is too long would be dropped silently.
-        package static func holds(_ text: String) -> Bool { Field.text("", text).text == text }
+        package static func holds(_ text: String) -> Bool { Field.text(FieldKey(""), text).text == text }
 
         package var text: String {
             switch value {
@@ -115,6 +124,11 @@ extension FormOf {
             case .flag(let isOn): isOn ? "yes" : "no"
             }
         }
+
+        package var label: String { key.label }
+
+        /// The case that is chosen; nil if the form lacks the field.
+        package func chosen<Option: RawRepresentable<String>>(_: Option.Type) -> Option? { Option(rawValue: text) }
 
         package var isOn: Bool { if case .flag(true) = value { true } else { false } }
 

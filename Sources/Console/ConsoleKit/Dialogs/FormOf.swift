@@ -7,10 +7,10 @@ package import WarrenTerminal
 package struct FormOf<Sequel, Source, Poll: Hashable & Sendable>: Sendable {
     /// What is wrong with the form, and in which field.
     package struct Problem: Error, Hashable {
-        package var field: Int
+        package var field: FieldKey
         package var text: String
 
-        package init(_ field: Int, _ text: String) {
+        package init(_ field: FieldKey, _ text: String) {
             self.field = field
             self.text = text
         }
@@ -124,7 +124,7 @@ package struct FormOf<Sequel, Source, Poll: Hashable & Sendable>: Sendable {
             }
             return now - openedAt >= .confirmDelay ? .done(sequel) : .stays
         } catch {
-            focus = error.field
+            focus = fields.firstIndex { $0.key == error.field } ?? 0
             return .stays
         }
     }

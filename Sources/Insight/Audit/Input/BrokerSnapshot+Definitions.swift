@@ -19,7 +19,9 @@ extension BrokerSnapshot {
                 declared.durable, declared.autoDelete, declared.arguments
             )
             let usual = declared.durable && !declared.autoDelete ? defaults[queue.vhost.exact] ?? nil : nil
-            queue.type = declared.arguments["x-queue-type"]?.stringValue ?? declared.type ?? usual ?? "classic"
+            queue.type =
+                (declared.arguments["x-queue-type"]?.stringValue ?? declared.type ?? usual).map(
+                    QueueType.init(rawValue:)) ?? .classic
             queue.policy = index.matching(queue.id, PolicySubject(queueType: queue.type))?.name
             return queue
         }

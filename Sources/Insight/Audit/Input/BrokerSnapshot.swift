@@ -83,7 +83,7 @@ package struct BrokerSnapshot: Sendable {
         }
         // This is the most expensive list, and only durable classic queues need it.
         let candidates = queues.indices.filter {
-            queues[$0].durable == true && queues[$0].type ?? "classic" == "classic"
+            queues[$0].durable == true && queues[$0].type ?? .classic == .classic
         }
         guard holdsMessages, !candidates.isEmpty else { return }
         if queues.allSatisfy({ $0.messageBytes == nil }) {

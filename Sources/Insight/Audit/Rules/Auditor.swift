@@ -126,7 +126,7 @@ struct Auditor {
     /// The declaration of a queue that keeps what would be lost, as safely as this broker can; none if it exists.
     func keeper(_ id: QueueID) -> [Change] {
         guard queuesByID[id] == nil else { return [] }
-        let isQuorum = survey.broker.queueTypes.contains("quorum")
+        let isQuorum = survey.broker.queueTypes.contains(.quorum)
         var arguments: [String: JSONValue] = isQuorum ? ["x-queue-type": "quorum"] : [:]
         if survey.broker.isRabbitMQ4 { arguments["x-delivery-limit"] = -1 }
         let declaration = Change.declareQueue(id, arguments: arguments)

@@ -2,13 +2,10 @@ package import WarrenManagementModel
 
 /// A node with its state. Times are milliseconds on the clock of its ``ClusterLog``.
 package struct ClusterNode: Hashable, Sendable, Codable {
-    /// The state of a node.
-    package typealias State = FaultState.State
-
     /// Such as `rabbit@mq-1`.
     package var name: String
     /// Running, or why not.
-    package var state: State
+    package var state: NodeState
     /// The state has lasted at least since this time; nil if no event tells.
     package var since: Double?
     /// The earliest time at which the state may have begun; nil if it was so when the node was first seen.
@@ -20,7 +17,7 @@ package struct ClusterNode: Hashable, Sendable, Codable {
     package var evidence = ""
 
     /// A node without a past.
-    package init(name: String, state: State) { (self.name, self.state) = (name, state) }
+    package init(name: String, state: NodeState) { (self.name, self.state) = (name, state) }
 
     /// Whether the node is known to serve clients.
     package var isServing: Bool { state.isServing }

@@ -9,7 +9,7 @@ extension ClusterLog {
         /// The event that ended it, also one after which its state was unknown; nil while it lasts.
         package internal(set) var end: ClusterTimeline.Event?
         /// The state of a node; `down` for a queue that no member could take over; nil for an election or a link.
-        package internal(set) var state: ClusterNode.State?
+        package internal(set) var state: NodeState?
         /// It has certainly lasted from this time …
         package internal(set) var from: Double
         /// … until this one, which may be the same.
@@ -24,7 +24,7 @@ extension ClusterLog {
             end.flatMap { isBeginUnknown || $0.state == .unknown ? nil : $0.at - begin.earliest }
         }
 
-        init(_ begin: Event, _ state: ClusterNode.State?, until: Double) {
+        init(_ begin: Event, _ state: NodeState?, until: Double) {
             (self.begin, self.state, from, self.until) = (begin, state, begin.at, until)
         }
 
@@ -68,7 +68,7 @@ extension ClusterLog {
         for event in events {
             guard let name = event.queue, !known.contains(where: { event.isAbout($0.id) }) else { continue }
             let id = QueueID(vhost: event.vhost ?? "", name: name)
-            known.append(Queue(id: id, type: "", leader: nil, members: [], online: [], leaderlessAt: 0))
+            known.append(Queue(id: id, type: .other(""), leader: nil, members: [], online: [], leaderlessAt: 0))
         }
         return known
     }
@@ -116,7 +116,7 @@ extension ClusterTimeline.Event {
     package func isAbout(_ id: QueueID) -> Bool { queue === id.name && vhost.map { $0 === id.vhost } != false }
 
     /// The state of its node after it; nil if it changes none. Warren's own cluster names only the fault.
-    func state(after old: ClusterNode.State) -> ClusterNode.State? {
+    func state(after old: NodeState) -> NodeState? {
         guard !isOfOneLink else { return nil }
         guard state == nil else { return state }
         return switch (kind, fault) {

@@ -7,7 +7,7 @@ package import WarrenManagementModel
 /// ```swift
 /// var log = ClusterLog()
 /// log.merge(try await endpoint.timeline(seconds: 30))
-/// let loss = log.losses.last
+/// let incident = log.incidents.last
 /// ```
 package struct ClusterLog: Hashable, Sendable {
     /// How long confirms are kept, milliseconds: twice what an endpoint keeps, so that nothing is lost between answers.
@@ -22,7 +22,7 @@ package struct ClusterLog: Hashable, Sendable {
         /// The queue's vhost and name.
         package var id: QueueID
         /// "classic", "quorum" or "mirrored".
-        package var type: String
+        package var type: QueueType
         /// The leader's node; nil while the queue has no leader.
         package var leader: String?
         /// The nodes that hold the queue's contents.
@@ -40,7 +40,7 @@ package struct ClusterLog: Hashable, Sendable {
         var recoveredAt: Double?
 
         /// Whether several nodes hold the queue's contents.
-        package var isReplicated: Bool { type != "classic" || members.count > 1 }
+        package var isReplicated: Bool { type != .classic || members.count > 1 }
         /// Whether it may have a leader although none is known: no recent answer has shown it without one.
         package func isLeaderUnknown(at now: Double) -> Bool {
             leaderlessAt.map { $0 == 0 || now - $0 > 12_000 } == true
@@ -119,7 +119,7 @@ package struct ClusterLog: Hashable, Sendable {
     }
 
     /// Takes the states that a cluster reports of itself, and dates them by the events.
-    package mutating func setStates(_ states: [(name: String, state: ClusterNode.State)]) {
+    package mutating func setStates(_ states: [(name: String, state: NodeState)]) {
         cluster.nodes = states.map { name, state in
             if let known = cluster[name], known.state == state, known.since != nil { return known }
             var node = ClusterNode(name: name, state: state)
@@ -203,7 +203,7 @@ package struct ClusterLog: Hashable, Sendable {
         guard let last = ofLeader.last(where: { $0.kind == .leaderLost || $0.kind == .leaderElected }) else {
             return false
         }
-        return last.kind == .leaderLost && last.term == event.term && event.at - last.at <= Loss.consequenceSpan
+        return last.kind == .leaderLost && last.term == event.term && event.at - last.at <= Incident.consequenceSpan
     }
 
     /// Continues a frozen recording with a newer one: takes the time, the nodes, later events, and confirms until the

@@ -20,7 +20,7 @@ package struct ClusterObserver: Sendable {
 
     private var evidence = NodeEvidence()
     /// The last known state of each node, when it was last seen, and when that answer came.
-    private(set) var lastSeen: [String: (state: ClusterNode.State, at: Double, notedAt: Double)] = [:]
+    private(set) var lastSeen: [String: (state: NodeState, at: Double, notedAt: Double)] = [:]
     /// When each node that does not run was last seen to run. One that was never seen to has no entry.
     private(set) var wellAt: [String: Double] = [:]
     /// When each node was last seen not to run, and when it started by its uptime.
@@ -215,7 +215,7 @@ package struct ClusterObserver: Sendable {
         catchingUp.insert(old.name)
     }
 
-    private func event(of node: ClusterNode, after old: ClusterNode.State) -> Event {
+    private func event(of node: ClusterNode, after old: NodeState) -> Event {
         let kind: Event.Kind =
             switch (old, node.state) {
             case _ where node.notBefore == nil: .observed

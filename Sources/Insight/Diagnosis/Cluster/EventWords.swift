@@ -62,9 +62,9 @@ extension ClusterTimeline.Event {
     }
 }
 
-extension Loss {
+extension Incident {
     /// The verb that follows the subject's name: "crashed", "lost its leader". `state`: the state of the node now.
-    package func verb(_ state: FaultState.State?) -> String {
+    package func verb(_ state: NodeState?) -> String {
         switch (cause.kind, cause.fault) {
         case (_, .node(_, .powerLoss)?): return "lost its power"
         case (_, .link(_, _, .slow)?): return "has a slow link"

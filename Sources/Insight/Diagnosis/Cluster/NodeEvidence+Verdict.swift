@@ -6,7 +6,7 @@ import WarrenManagementModel
 extension NodeEvidence {
     /// A state that the evidence shows.
     struct Verdict {
-        var state: ClusterNode.State
+        var state: NodeState
         /// The first and the last time at which it is shown.
         var since, seenAt: Double
         /// When the node was last seen to be well.
@@ -143,7 +143,7 @@ extension NodeEvidence {
     }
 
     /// Whether a node that no longer runs was stopped on purpose; nil while the answer that tells is awaited.
-    private func ended(_ old: ClusterNode, _ misses: [Report]) -> ClusterNode.State? {
+    private func ended(_ old: ClusterNode, _ misses: [Report]) -> NodeState? {
         if old.state == .stopped || old.state == .draining || drained[old.name] != nil { return .stopped }
         guard old.state == .running, let members = lastMembers(old.name), let first = misses.first,
             let last = misses.last

@@ -40,20 +40,22 @@ extension ClusterLog.Queue {
     /// Of the demo's pauses only the last so many count, because it publishes more often shortly before a fault.
     private static let demoPauses = 100
     /// A pause that begins more than this after the loss has another cause, milliseconds.
-    private static let reach = Loss.reach
+    private static let reach = Incident.reach
 
     /// The outage that a loss caused. `floor`: confirms before this time are ignored, because they belong to the
     /// previous loss.
-    package func outage(of loss: Loss, now: Double, notBefore floor: Double = -.infinity, isDemo: Bool) -> Outage {
-        let begin = loss.earliest
+    package func outage(of incident: Incident, now: Double, notBefore floor: Double = -.infinity, isDemo: Bool)
+        -> Outage
+    {
+        let begin = incident.earliest
         guard let track, !track.buckets.isEmpty else { return .notMeasured }
         if let last = track.lastConfirm, last < track.start {
             // The queue has been silent for so long that the bucket of its last confirm was dropped.
-            let isOfThis = last >= begin - Self.baselineSpan && last < loss.at + Self.reach
+            let isOfThis = last >= begin - Self.baselineSpan && last < incident.at + Self.reach
             return isOfThis ? .lasting(from: last, to: now) : .idle
         }
         guard track.start < begin else { return .notMeasured }
-        let from = max(begin - Self.baselineSpan, min(floor, begin - Loss.lead), track.start)
+        let from = max(begin - Self.baselineSpan, min(floor, begin - Incident.lead), track.start)
         let confirms = track.buckets.indices.filter { (track.buckets[$0] ?? 0) > 0 && track.time(of: $0) >= from }
             .map(track.time)
         guard let first = confirms.first, first < begin else { return .idle }
@@ -65,7 +67,7 @@ extension ClusterLog.Queue {
             let pause = later - earlier
             if later < begin {
                 before.append(pause)
-            } else if earlier < loss.at + Self.reach, pause > (worst.map { $0.to - $0.from } ?? 0) {
+            } else if earlier < incident.at + Self.reach, pause > (worst.map { $0.to - $0.from } ?? 0) {
                 if track.hasHole(from: earlier, to: later) {
                     unknown = max(unknown, pause)
                 } else {
@@ -75,7 +77,7 @@ extension ClusterLog.Queue {
         }
         // Allow 25 % for random variation, and one bucket for the precision of the times.
         let threshold = (before.suffix(isDemo ? Self.demoPauses : .max).max() ?? 0) * 1.25 + ConfirmTrack.width
-        if let last = confirms.last, last < loss.at + Self.reach {
+        if let last = confirms.last, last < incident.at + Self.reach {
             if let recoveredAt, recoveredAt - last > threshold { return .ended(from: last, to: recoveredAt) }
             if recoveredAt == nil, now - last > threshold + ConfirmTrack.width { return .lasting(from: last, to: now) }
         }

@@ -5,7 +5,7 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
     /// Which queue.
     package var id: QueueID
     /// "classic", "quorum" or "mirrored".
-    package var type: String
+    package var type: QueueType
     /// The leader's node; nil while the queue has no leader.
     package var leader: String?
     /// The nodes that hold the queue's contents.
@@ -23,7 +23,7 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
     package init(_ queue: QueueInfo, replicas: [ReplicaStatus] = []) {
         (id, isDurable) = (queue.id, queue.durable)
         let mirrors = queue.mirrors ?? []
-        type = mirrors.isEmpty ? queue.type ?? "classic" : "mirrored"
+        type = mirrors.isEmpty ? queue.type ?? .classic : .mirrored
         members = queue.members ?? ([queue.node].compactMap { $0 } + mirrors)
         leader = queue.isDown ? nil : queue.leader ?? queue.node
         online = queue.online ?? (queue.isDown ? [] : members)
@@ -46,15 +46,15 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
     /// Whether the queue needs a majority of its members, and fewer are up.
     var isInMinority: Bool { Self.isMinority(type: type, online: online, of: members) }
 
-    static func isMinority(type: String, online: [String], of members: [String]) -> Bool {
-        ["quorum", "stream"].contains(type) && members.count > 1 && online.count * 2 <= members.count
+    static func isMinority(type: QueueType, online: [String], of members: [String]) -> Bool {
+        type.needsMajority && members.count > 1 && online.count * 2 <= members.count
     }
 
     /// Whether several nodes hold the queue's contents.
-    var isReplicated: Bool { type != "classic" || members.count > 1 }
+    var isReplicated: Bool { type != .classic || members.count > 1 }
 
     /// Whether it works only while most of its members are up.
-    var needsMajority: Bool { ["quorum", "stream"].contains(type) }
+    var needsMajority: Bool { type.needsMajority }
 
     /// The members that run, vote and have the leader's log. Under load every follower is a little behind.
     package var caughtUp: [String] {

@@ -51,14 +51,14 @@ package struct StillSafe: Sendable {
         for queue in recording.queues {
             let online = queue.online.count
             switch queue.type {
-            case "quorum", "stream":
+            case .quorum, .stream:
                 let needed = queue.members.count / 2 + 1
                 if online < needed {
                     stopped.append(queue.id.name)
                 } else if online == needed {
                     next.append(queue.id.name)
                 }
-            case "mirrored":
+            case .mirrored:
                 if online == 0 { stopped.append(queue.id.name) } else if online == 1 { next.append(queue.id.name) }
             default:
                 guard let node = queue.leader ?? queue.members.first else { continue }

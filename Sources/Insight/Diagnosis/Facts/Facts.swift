@@ -55,7 +55,7 @@ final class Facts {
 
     /// The queues that hold messages or have had traffic, by name. Streams and the queues of Warren's tails are left out.
     lazy var queues: [QueueFacts] = observed.queues.filter { id, record in
-        record.type != "stream" && !id.name.hasPrefix("warren.") && record.rules != nil
+        record.type != .stream && !id.name.hasPrefix("warren.") && record.rules != nil
             && (record.history.rows.count > 1 || record.history.last?.total ?? 0 > 0)
     }.keys.sorted().compactMap(queue)
 

@@ -240,7 +240,7 @@ final class QueueFacts {
         guard let found, found.window <= countedFor else { return nil }
         // A quorum queue may put returned messages at its end. Then they are still there.
         let gone = history.map { $0.published - $0.settled - $0.total }
-        let mayRequeue = record.type == "quorum" && ready.duration { $0 > 0 } >= found.window
+        let mayRequeue = record.type == .quorum && ready.duration { $0 > 0 } >= found.window
         return mayRequeue && gone.rate(over: found.window) < found.rate / 2 ? nil : found.rate
     }()
 

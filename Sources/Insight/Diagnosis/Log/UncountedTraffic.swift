@@ -72,7 +72,7 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
             )
         }
         for (id, record) in facts.observed.queues {
-            if record.type == "stream", vhostsByProtocol.stream.contains(id.vhost) {
+            if record.type == .stream, vhostsByProtocol.stream.contains(id.vhost) {
                 found[id] = UncountedTraffic(incoming: .unknown, outgoing: .unknown)
             } else if let others = record.consumers?.count(where: { !$0.isCounted }), others > 0 {
                 let rates = (facts.consumingLinks[id] ?? []).map { rate(of: $0.history, facts) }

@@ -13,7 +13,7 @@ struct QueueRecord: Sendable {
     let firstSeen: Seconds
     /// Nil until the queue's settings are known.
     private(set) var rules: QueueRules?
-    private(set) var type: String?
+    private(set) var type: QueueType?
     private(set) var isExclusive = false
     private(set) var isAutoDelete = false
     /// The queue with its statistics, and when it was read.

@@ -105,7 +105,7 @@ package struct NodeReport: Hashable, Sendable, Codable {
     /// In full, such as "rabbit@mq-1".
     package var name: String
     /// The monitor's conclusion from the answers of all nodes.
-    package var state: FaultState.State
+    package var state: NodeState
     /// Since when it has been in that state; nil if that is not known.
     package var since: Seconds?
     /// "memory" and "disk"; nil if the broker does not say.
@@ -139,7 +139,7 @@ package struct NodeReport: Hashable, Sendable, Codable {
     }
 
     /// A node with the alarms and partitions that it reports.
-    package init(_ node: NodeInfo, state: FaultState.State, since: Seconds? = nil) {
+    package init(_ node: NodeInfo, state: NodeState, since: Seconds? = nil) {
         (name, self.state, self.since, unreachable) = (node.name, state, since, node.partitions)
         guard node.memAlarm != nil || node.memUsed != nil else { return }
         alarms = [("memory", node.memAlarm), ("disk", node.diskFreeAlarm)].filter { $0.1 == true }.map(\.0)

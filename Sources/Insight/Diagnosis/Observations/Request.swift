@@ -41,7 +41,7 @@ package enum Request: Hashable, Sendable, Codable {
                 ? observed.readAt[.settings] != nil : observed.broker?.isRabbitMQ == true && facts.hasCounters
         else { return owners(facts) }
         return observed.queues.compactMap { id, record in
-            guard record.type != "stream" else { return nil }
+            guard record.type != .stream else { return nil }
             let rank = observed.isScreened ? rank(screened: id, record, facts) : rank(record, facts)
             return rank.map { Suspect(id: id, rank: $0, isFirst: record.askedAt == nil) }
         } + owners(facts)

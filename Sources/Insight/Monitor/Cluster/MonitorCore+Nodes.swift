@@ -20,11 +20,11 @@ extension MonitorCore {
     /// The watched quorum queues with several members, as they are known now.
     private var replicatedQueues: [QueueLeadership] {
         guard poller.lastCapabilities?.changesReplicas == true else { return [] }
-        return observer.leaderships.filter { $0.type == "quorum" && $0.members.count > 1 }
+        return observer.leaderships.filter { $0.type == .quorum && $0.members.count > 1 }
     }
 
     /// Whether the screen or a recording needs a state each second, although no list arrives.
-    var showsEachSecond: Bool { poller.care.holdsLists || poller.isVisible(.timeline) }
+    var showsEachSecond: Bool { poller.precautions.holdsLists || poller.isVisible(.timeline) }
 
     /// Before each event. While the console is paused, its log stands still too.
     mutating func advanceObserver(to now: Duration) {
@@ -47,10 +47,11 @@ extension MonitorCore {
         let (cluster, queues) = (observer.cluster, replicatedQueues)
         if isFirstLook, cluster.hasHangingLists, !poller.isAssuming, let identity { poller.assume(identity) }
         if cluster.hasHangingLists { recountUntil = now + Self.recountTime }
-        let care = Poller.Care(
+        let precautions = Poller.Precautions(
             holdsLists: poller.lastCapabilities != nil && (cluster.hasHangingLists || cluster.isDivided),
             recounts: now < recountUntil, hasLeaders: !queues.isEmpty && nodeWatch.getsMembers)
-        let actions = poller.take(care, endpoint: nodeWatch.betterEndpoint(than: poller.endpoint, cluster), at: now)
+        let actions = poller.take(
+            precautions, endpoint: nodeWatch.betterEndpoint(than: poller.endpoint, cluster), at: now)
         guard !poller.isPaused else { return actions }
         let situation = NodeWatch.Situation(
             cluster: cluster, changedAt: observer.changedAt.map(Duration.milliseconds), queues: queues.map(\.id),

@@ -50,7 +50,7 @@ package struct StopCheck: Hashable, Sendable {
             return "no answer shows that \(other) has its data; name its address too"
         }
         let unknown = queues.first {
-            ["quorum", "stream"].contains($0.type) ? $0.online == nil : $0.type == nil || $0.node == nil
+            $0.type?.needsMajority == true ? $0.online == nil : $0.type == nil || $0.node == nil
         }
         return unknown.map { "the broker does not say where \($0.name) is stored" }
     }

@@ -81,7 +81,7 @@ struct CountedList: Sendable {
         case .messagesReady: sort { entries[$0].ready }
         case .messagesUnacknowledged: sort { entries[$0].unacknowledged }
         case .consumers: sort { entries[$0].consumers }
-        case .type: sort { entries[$0].type }
+        case .type: sort { entries[$0].type?.rawValue }
         case .node: sort { entries[$0].node }
         case .vhost: sort { entries[$0].id.vhost }
         default:

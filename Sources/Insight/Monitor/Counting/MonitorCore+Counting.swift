@@ -46,7 +46,7 @@ extension MonitorCore {
             let due = counting.list.dueRows(onScreen: focus.rows, isPaused: poller.isPaused)
             if !due.isEmpty { actions += poller.askOnce(.rows, .rows(due), at: now) }
         }
-        if capabilities.keepsHistory, focus.chart != askedChart, !poller.isPaused, !poller.care.recounts,
+        if capabilities.keepsHistory, focus.chart != askedChart, !poller.isPaused, !poller.precautions.recounts,
             !poller.isAsking(.keptSamples)
         {
             askedChart = focus.chart

@@ -8,7 +8,7 @@ package struct FailoverReport: Hashable, Sendable, Codable {
         package var vhost: String
         package var name: String
         /// "classic", "quorum" or "mirrored".
-        package var type: String
+        package var type: QueueType
         /// The leader's node; nil while the queue has no leader and serves no clients.
         package var leader: String?
         /// The shortest time that the queue can have been without a leader, milliseconds. Nil if its confirms are
@@ -34,7 +34,7 @@ package struct FailoverReport: Hashable, Sendable, Codable {
     package var down: [String]
     /// The event that began the newest loss; nil if none was recorded. The first poll cannot show a loss, only the
     /// nodes that are ``down``.
-    package var loss: ClusterTimeline.Event?
+    package var incident: ClusterTimeline.Event?
     /// The precision of the times, milliseconds.
     package var precisionMilliseconds: Double
     /// The watched queues.
@@ -43,7 +43,8 @@ package struct FailoverReport: Hashable, Sendable, Codable {
     package var stillSafe: String
 
     enum CodingKeys: String, CodingKey {
-        case down, loss, queues
+        case down, queues
+        case incident = "loss"
         case precisionMilliseconds = "precision_ms"
         case stillSafe = "still_safe"
     }
@@ -51,7 +52,7 @@ package struct FailoverReport: Hashable, Sendable, Codable {
     /// Creates a report of the newest loss in a recording.
     package init(_ recording: ClusterLog) {
         let timeline = FailoverTimeline(recording, width: 1)
-        loss = timeline.loss?.cause
+        incident = timeline.incident?.cause
         down = recording.nodes.filter(\.isAway).map(\.name)
         precisionMilliseconds = recording.precision
         queues = timeline.queues.map { line in

@@ -14,7 +14,7 @@ package struct FailoverTimeline: Hashable, Sendable {
         /// The queue's vhost and name.
         package var id: QueueID
         /// "classic", "quorum" or "mirrored".
-        package var type: String
+        package var type: QueueType
         /// The leader's node; nil while the queue has no leader.
         package var leader: String?
         /// Whether the queue has no leader because too few of its members are up.
@@ -64,7 +64,7 @@ package struct FailoverTimeline: Hashable, Sendable {
     /// The time range that is shown.
     package var window: FailoverWindow
     /// The chosen loss, or the newest one; nil if there was none.
-    package var loss: Loss?
+    package var incident: Incident?
     /// Whether the window ends now, instead of showing the time around the loss.
     package var isLive: Bool
     /// One lane for each node.
@@ -88,30 +88,30 @@ package struct FailoverTimeline: Hashable, Sendable {
     /// Whether every watched queue confirms again.
     package var hasRecovered: Bool { queues.allSatisfy(\.outage.isOver) }
 
-    /// Creates a timeline of `width` cells. `loss`: the loss to show, by default the newest. `isLive`: shows the last
+    /// Creates a timeline of `width` cells. `incident`: the loss to show, by default the newest. `isLive`: shows the last
     /// seconds instead. `focus`: the queue that the lanes show, by default the replicated queue watched longest.
     /// `shift`: moves the window later, or earlier if negative, milliseconds. `showsRepair`: the window takes in a
     /// repair after the loss, or shows the repair alone if it came much later.
     package init(
-        _ recording: ClusterLog, width: Int, loss chosen: Loss? = nil, isLive: Bool = false,
+        _ recording: ClusterLog, width: Int, incident chosen: Incident? = nil, isLive: Bool = false,
         focus wanted: QueueID? = nil, shift: Double = 0, showsRepair: Bool = false
     ) {
-        let losses = recording.losses
-        let loss = chosen ?? losses.last
-        let earlier = losses.last { $0.at < (loss?.at ?? .infinity) }
+        let incidents = recording.incidents
+        let incident = chosen ?? incidents.last
+        let earlier = incidents.last { $0.at < (incident?.at ?? .infinity) }
         let outages = recording.queues.map { queue in
-            loss.map {
+            incident.map {
                 queue.outage(
                     of: $0, now: recording.now, notBefore: earlier.map { $0.at + FailoverWindow.after } ?? -.infinity,
                     isDemo: recording.clients != nil && !recording.isPolled)
             } ?? .notMeasured
         }
         var window: FailoverWindow
-        if let loss, !isLive {
-            let longest = outages.compactMap { if case .ended(_, let to) = $0 { to - loss.at } else { nil } }.max()
-            var (origin, span) = (loss.at, longest ?? 300)
-            if showsRepair, let repair = recording.repair(after: loss) {
-                if repair.upperBound - loss.at > Loss.repairSpan { (origin, span) = (repair.lowerBound, 300) }
+        if let incident, !isLive {
+            let longest = outages.compactMap { if case .ended(_, let to) = $0 { to - incident.at } else { nil } }.max()
+            var (origin, span) = (incident.at, longest ?? 300)
+            if showsRepair, let repair = recording.repair(after: incident) {
+                if repair.upperBound - incident.at > Incident.repairSpan { (origin, span) = (repair.lowerBound, 300) }
                 span = max(span, repair.upperBound - origin)
             }
             window = FailoverWindow(around: origin, outage: span, count: width, precision: recording.precision)
@@ -122,13 +122,13 @@ package struct FailoverTimeline: Hashable, Sendable {
         let focused = recording.queues.first { $0.id == wanted } ?? recording.defaultFocus
         let history = LaneHistory(recording, queue: focused)
         self.window = window
-        self.loss = loss
-        self.isLive = isLive || loss == nil
+        self.incident = incident
+        self.isLive = isLive || incident == nil
         focus = focused?.id
         clients = recording.clients
         now = recording.now
         precision = recording.precision
-        wallClock = recording.wallClock(at: loss?.at ?? recording.now)
+        wallClock = recording.wallClock(at: incident?.at ?? recording.now)
         lanes = recording.nodes.map { node in
             NodeLane(
                 node: node.name, state: node.state,
@@ -139,10 +139,10 @@ package struct FailoverTimeline: Hashable, Sendable {
                 phase: history.phase(of: node.name, at: recording.now) ?? .other)
         }
         queues = zip(recording.queues, outages).map { queue, outage in
-            QueueLine(queue, outage: outage, window: window, loss: loss, recording)
+            QueueLine(queue, outage: outage, window: window, incident: incident, recording)
         }
-        let origin = loss?.at ?? window.origin
-        let first = loss.map { $0.at - FailoverWindow.before } ?? -.infinity
+        let origin = incident?.at ?? window.origin
+        let first = incident.map { $0.at - FailoverWindow.before } ?? -.infinity
         let lines = recording.events.filter { $0.at >= first }.map {
             EventLine(offset: $0.at - origin, subject: $0.subject, text: $0.words, event: $0)
         }
@@ -152,7 +152,7 @@ package struct FailoverTimeline: Hashable, Sendable {
 
 extension FailoverTimeline.QueueLine {
     fileprivate init(
-        _ queue: ClusterLog.Queue, outage: Outage, window: FailoverWindow, loss: Loss?,
+        _ queue: ClusterLog.Queue, outage: Outage, window: FailoverWindow, incident: Incident?,
         _ recording: ClusterLog
     ) {
         let now = recording.now
@@ -162,12 +162,12 @@ extension FailoverTimeline.QueueLine {
         let spans = recording.periods(of: queue)
         var outage = outage
         // Between slow publishes a short election makes no pause, but the broker's own events have timed it.
-        if outage == .none, !recording.isPolled, let loss,
+        if outage == .none, !recording.isPolled, let incident,
             let found = spans.first(where: {
-                $0.from >= loss.earliest && $0.from < loss.at + FailoverWindow.after
+                $0.from >= incident.earliest && $0.from < incident.at + FailoverWindow.after
             })?.end
         {
-            outage = .ended(from: loss.at, to: found.at)
+            outage = .ended(from: incident.at, to: found.at)
         }
         self.outage = outage
         confirms = (0..<window.count).map { place in
@@ -199,10 +199,10 @@ extension FailoverTimeline.QueueLine {
             // An event tells of the new leader more exactly than the next answer does.
             return isUnseen || !spans.contains { $0.end.map { seen.from < $0.at && $0.at <= time } ?? false }
         }
-        wasDown = recording.wasDown(queue, after: loss)
+        wasDown = recording.wasDown(queue, after: incident)
         if wasDown { downTime = spans.last { $0.state == .down }.map(FailoverTimeline.Span.init) }
-        guard queue.track == nil, let loss else { return }
-        leaderlessTime = spans.last { $0.from >= loss.earliest }.map(FailoverTimeline.Span.init)
+        guard queue.track == nil, let incident else { return }
+        leaderlessTime = spans.last { $0.from >= incident.earliest }.map(FailoverTimeline.Span.init)
     }
 }
 

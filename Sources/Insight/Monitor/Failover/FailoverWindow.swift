@@ -3,9 +3,9 @@ import WarrenDiagnosis
 /// The time range that a timeline shows, divided into cells.
 package struct FailoverWindow: Hashable, Sendable {
     /// How much is shown before a loss, milliseconds.
-    package static let before = Loss.lead
+    package static let before = Incident.lead
     /// How much is shown after the loss.
-    package static let after = Loss.reach
+    package static let after = Incident.reach
     /// The possible widths of a cell, milliseconds.
     static let zooms = [10.0, 20, 30, 50, 100, 200, 500, 1_000, 2_000, 5_000]
     /// The part of the width before the loss.
@@ -34,7 +34,7 @@ package struct FailoverWindow: Hashable, Sendable {
 
     /// A window around a loss that shows an outage of `outage` milliseconds and the time after it. Cells are not
     /// narrower than `precision`, up to 1 s.
-    init(around loss: Double, outage: Double, count: Int, precision: Double) {
+    init(around incident: Double, outage: Double, count: Int, precision: Double) {
         let count = max(1, count)
         // Show three times the length of the outage, so that the recovery is visible, or 1.2 times if it is long.
         let wanted = max(min(max(outage * 3, 300), Self.after), outage * 1.2)
@@ -46,7 +46,7 @@ package struct FailoverWindow: Hashable, Sendable {
             ?? Self.zooms[Self.zooms.count - 1]
         let places = cellsBefore(cell)
         // Align the cells with the buckets of confirms.
-        origin = (loss / ConfirmTrack.width).rounded(.down) * ConfirmTrack.width
+        origin = (incident / ConfirmTrack.width).rounded(.down) * ConfirmTrack.width
         start = origin - Double(places) * cell
         self.count = count
     }

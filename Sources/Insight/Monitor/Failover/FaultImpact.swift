@@ -42,7 +42,7 @@ package struct FaultImpact: Hashable, Sendable {
         let mirrors = queue.mirrors ?? []
         let members = queue.members ?? ([leader].compactMap { $0 } + mirrors)
         switch queue.type {
-        case "quorum", "stream":
+        case .quorum, .stream:
             // A node may serve while its member does not: in maintenance, and soon after a start.
             let missing = members.filter { queue.online?.contains($0) == false || before.drained.contains($0) }
             let (before, after) = (before.without(missing), after.without(missing))

@@ -23,7 +23,7 @@ package struct NodeLane: Hashable, Sendable {
 
     package var node: String
     /// The node's state now.
-    package var state: FaultState.State
+    package var state: NodeState
     /// The node's phase in each cell; nil for a cell in the future, or one that was not observed.
     package var phases: [Phase?]
     /// The node's phase now.
@@ -63,7 +63,7 @@ struct LaneHistory {
         return phases
     }
 
-    private static func phase(_ state: FaultState.State) -> NodeLane.Phase? {
+    private static func phase(_ state: NodeState) -> NodeLane.Phase? {
         switch state {
         case .running, .draining: .other
         case .minority: .minority
@@ -106,10 +106,11 @@ struct LaneHistory {
     /// The leader before the first known change, if that change is the loss of the leader: the member that failed
     /// shortly before.
     private static func before(
-        _ loss: (from: Double, leader: String?), _ queue: ClusterLog.Queue, _ recording: ClusterLog
+        _ incident: (from: Double, leader: String?), _ queue: ClusterLog.Queue, _ recording: ClusterLog
     ) -> String? {
         recording.events.last {
-            $0.at <= loss.from && loss.from - $0.at < Loss.consequenceSpan && queue.members.contains($0.node)
+            $0.at <= incident.from && incident.from - $0.at < Incident.consequenceSpan
+                && queue.members.contains($0.node)
                 && [.nodeDown, .cut, .minority].contains($0.kind)
         }?.node
     }

@@ -50,7 +50,7 @@ extension Resource {
         },
         query: { poller in
             let queues = poller.watched
-            guard !queues.isEmpty, !poller.care.hasLeaders else { return nil }
+            guard !queues.isEmpty, !poller.precautions.hasLeaders else { return nil }
             return Query(queues) { call throws(EndpointError) in
                 try await QueueLeadership.ask(call.endpoint, about: queues)
             } keep: { core, seen, now in
@@ -81,7 +81,7 @@ extension QueueLeadership {
     private static func replicas(
         of queue: QueueInfo, _ endpoint: any Inspecting
     ) async throws(EndpointError) -> [ReplicaStatus] {
-        guard queue.type == "quorum", try await endpoint.capabilities().changesReplicas,
+        guard queue.type == .quorum, try await endpoint.capabilities().changesReplicas,
             let endpoint = endpoint as? any ReplicaInspecting
         else { return [] }
         do throws(EndpointError) {

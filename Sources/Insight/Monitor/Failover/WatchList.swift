@@ -170,7 +170,7 @@ struct WatchList: Hashable, Sendable {
 extension QueueInfo {
     /// Whether several nodes hold the queue's contents.
     package var isReplicated: Bool {
-        self.type == "quorum" || self.type == "stream" || self.mirrors?.isEmpty == false
+        self.type == .quorum || self.type == .stream || self.mirrors?.isEmpty == false
             || (self.members?.count ?? 0) > 1
     }
 

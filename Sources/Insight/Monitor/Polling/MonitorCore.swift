@@ -165,7 +165,7 @@ struct MonitorCore: Sendable {
         record(list: answer, at: now)
         guard !isStray else { return }
         // Behind a load balancer, no connection is lost during an upgrade.
-        if !releases.isEmpty, !state.releases.isEmpty, releases != state.releases, !poller.care.holdsLists {
+        if !releases.isEmpty, !state.releases.isEmpty, releases != state.releases, !poller.precautions.holdsLists {
             poller.askForCapabilities()
         }
         state.history.record(nodes: nodes, at: now)
@@ -264,14 +264,14 @@ struct MonitorCore: Sendable {
         if poller.lastCapabilities?.recordsTimeline != true {
             state.clusterLog = observer.log
             let interval =
-                poller.care.hasLeaders ? PollingLimits.leadershipInterval : poller.effectiveInterval(.leadership)
+                poller.precautions.hasLeaders ? PollingLimits.leadershipInterval : poller.effectiveInterval(.leadership)
             state.clusterLog.precision = interval / .milliseconds(1)
             if let probe = state.probe, !probe.nodes.isEmpty {
                 state.clusterLog.clients = .init(
                     confirmed: probe.confirmed, lost: probe.lost, duplicated: probe.duplicated)
             }
         }
-        if poller.care.hasLeaders {
+        if poller.precautions.hasLeaders {
             let isLate = !poller.isPaused && membersReadAt.map { now - $0 > .seconds(10) } == true
             state.leadership = Sample(value: observer.leaderships, sampledAt: membersReadAt, isStale: isLate)
             state.leadershipRequestedFor = poller.watched

@@ -47,7 +47,7 @@ struct Poller: Sendable {
     }
 
     /// What the state of the cluster demands.
-    struct Care: Equatable, Sendable {
+    struct Precautions: Equatable, Sendable {
         /// Every list hangs, so only that of the nodes is requested. Each other request would pile up in the broker.
         var holdsLists = false
         /// The statistics may count a queue twice.
@@ -89,7 +89,7 @@ struct Poller: Sendable {
     /// Nil for a monitor without a diagnosis.
     var survey: Survey?
 
-    private(set) var care = Care()
+    private(set) var precautions = Precautions()
     /// Whether the capabilities are those of a first look, because no overview has come yet.
     private(set) var isAssuming = false
     private var heldSince = Duration.zero
@@ -190,11 +190,11 @@ struct Poller: Sendable {
     }
 
     /// Follows the state of the cluster, and turns to another endpoint if one is named.
-    mutating func take(_ new: Care, endpoint other: Int?, at now: Duration) -> [Action] {
-        guard new != care || other != nil else { return [] }
-        if new.hasLeaders != care.hasLeaders { reset(.leadership) }
-        if new.holdsLists, !care.holdsLists { heldSince = now }
-        if care.holdsLists, !new.holdsLists {
+    mutating func take(_ new: Precautions, endpoint other: Int?, at now: Duration) -> [Action] {
+        guard new != precautions || other != nil else { return [] }
+        if new.hasLeaders != precautions.hasLeaders { reset(.leadership) }
+        if new.holdsLists, !precautions.holdsLists { heldSince = now }
+        if precautions.holdsLists, !new.holdsLists {
             // RabbitMQ keeps an answer five times as long as it took (`management_db_cache_multiplier`).
             (suspectUntil, heldUntil) = (max(suspectUntil, now + (now - heldSince) * 6), now)
             for resource in resources {
@@ -203,13 +203,13 @@ struct Poller: Sendable {
             forceAll()
             if isAssuming { askForCapabilities() }
         }
-        care = new
+        precautions = new
         if let other {
             turn(to: other)
             self[.capabilities] = Slot()
         }
         // Asking for them would hang too, and the nodes of a cluster can do the same.
-        if care.holdsLists, capabilities == nil {
+        if precautions.holdsLists, capabilities == nil {
             (capabilities, connectionFailures) = (lastCapabilities, 0)
             forceAll()
         }
@@ -289,7 +289,7 @@ struct Poller: Sendable {
             break
         case (_, .unreachable), (_, .unauthorized), (.capabilities, _):
             loseEndpoint(error, at: now)
-        case (_, .timedOut) where care.holdsLists:
+        case (_, .timedOut) where precautions.holdsLists:
             break
         case (.overview, .server) where endpointCount == 1:
             // There is no other endpoint, and this one may still send its timeline: a Warren whose node is paused answers
@@ -410,7 +410,7 @@ struct Poller: Sendable {
     private func query(_ resource: Resource) -> Query? {
         guard capabilities.map(resource.isSupported) != false else { return nil }
         if resource.demand == .whileVisible, !isVisible(resource) { return nil }
-        if care.holdsLists, resource != .nodes, resource != .capabilities { return nil }
+        if precautions.holdsLists, resource != .nodes, resource != .capabilities { return nil }
         return errands[resource] ?? resource.query(self)
     }
 

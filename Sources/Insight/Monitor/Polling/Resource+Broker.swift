@@ -9,7 +9,7 @@ extension Resource {
 
     /// Totals and rates of the broker.
     package static let overview: Resource = Resource("overview", sample: \.overview.outline) { poller in
-        let recounts = poller.care.recounts
+        let recounts = poller.precautions.recounts
         return Query { call throws(EndpointError) in
             let overview = try await call.endpoint.overview()
             return recounts ? try await overview.recounted(at: call.endpoint) : overview
@@ -42,7 +42,7 @@ extension Resource {
         query: { poller in
             let request = poller.page
             if poller.isCounting { return .counts(vhost: request.vhost) }
-            let recounts = poller.care.recounts
+            let recounts = poller.precautions.recounts
             return Query(request) { call throws(EndpointError) in
                 let page = try await call.endpoint.queues(request)
                 return recounts ? try await page.recounted(request, at: call.endpoint) : page
@@ -54,7 +54,7 @@ extension Resource {
     /// The selected queue with its consumers.
     static let queue: Resource = Resource("queue", sample: \.queue.outline, demand: .whileSelected) { poller in
         guard let id = poller.selected else { return nil }
-        let recounts = poller.care.recounts
+        let recounts = poller.precautions.recounts
         return Query(id) { call throws(EndpointError) -> QueueInfo in
             var queue = try await call.endpoint.queue(vhost: id.vhost, name: id.name)
             if recounts { queue.recount(by: try await call.endpoint.listedQueue(id, withStatistics: false)) }
@@ -129,7 +129,7 @@ extension Page<QueueInfo> {
 extension QueueInfo {
     /// A quorum queue takes the counts of its row in the list without statistics.
     fileprivate mutating func recount(by own: QueueInfo?) {
-        guard self.type == "quorum", let own, own.messages != nil else { return }
+        guard self.type == .quorum, let own, own.messages != nil else { return }
         (self.messages, self.messagesReady, self.messagesUnacknowledged) = (
             own.messages, own.messagesReady, own.messagesUnacknowledged
         )

@@ -62,10 +62,10 @@ struct ConfirmsDrill {
         try await traffic.run(publishers: [home]) {
             try await traffic.waitForConfirms(1000)
             try await bench.crash(home)
-            before = traffic.books.confirmed
+            before = traffic.ledger.confirmed
             try await bench.restartAll()
         }
-        let lost = traffic.books.missing
+        let lost = traffic.ledger.missing
         let limit =
             bench.target.control?.cutsPower == true ? "" : " Only a crash of the whole machine tests the disk itself."
         return Outcome(
@@ -104,13 +104,13 @@ struct ConfirmsDrill {
                 try await traffic.crash(.publisher)
             }
         }
-        let books = traffic.books
+        let ledger = traffic.ledger
         return Outcome(
-            holds: books.delivered == books.sent,
-            "\(books.sent.grouped) sent, \(books.resent.grouped) sent again, \(books.missing.grouped) lost, "
-                + "\(books.duplicated.grouped) in the queue twice.",
+            holds: ledger.delivered == ledger.sent,
+            "\(ledger.sent.grouped) sent, \(ledger.resent.grouped) sent again, \(ledger.missing.grouped) lost, "
+                + "\(ledger.duplicated.grouped) in the queue twice.",
             figures: [
-                "sent": books.sent, "resent": books.resent, "lost": books.missing, "duplicated": books.duplicated,
+                "sent": ledger.sent, "resent": ledger.resent, "lost": ledger.missing, "duplicated": ledger.duplicated,
             ])
     }
 

@@ -47,22 +47,22 @@ struct EndToEndDrill {
                         try await traffic.waitForConfirms(100)
                     }
                     bench.tell(
-                        "\(max(.zero, end - .now).words) left, seed \(bench.options.seed). \(told) \(traffic.books.confirmed.grouped) confirmed."
+                        "\(max(.zero, end - .now).words) left, seed \(bench.options.seed). \(told) \(traffic.ledger.confirmed.grouped) confirmed."
                     )
                 }
             } while .now < end
         }
-        let books = traffic.books
+        let ledger = traffic.ledger
         let counts = [
-            ("sent", books.sent), ("confirmed", books.confirmed), ("delivered", books.delivered),
-            ("lost", books.missing),
-            ("delivered twice", books.duplicated),
+            ("sent", ledger.sent), ("confirmed", ledger.confirmed), ("delivered", ledger.delivered),
+            ("lost", ledger.missing),
+            ("delivered twice", ledger.duplicated),
         ]
         var figures = Dictionary(uniqueKeysWithValues: counts.map { ($0.replacing(" ", with: "_"), $1) })
         (figures["node_crashes"], figures["client_crashes"]) = (crashes.nodes, crashes.publishers + crashes.consumers)
         return Outcome(
-            holds: books.missing == 0,
-            "\(told) \(books.missing.grouped) lost; the longest time without a confirm was \(books.longestPause.words).",
+            holds: ledger.missing == 0,
+            "\(told) \(ledger.missing.grouped) lost; the longest time without a confirm was \(ledger.longestPause.words).",
             figures: figures,
             table: DrillReport.Table(
                 ["messages", "count"], rows: counts.map { [$0, $1.grouped] }, bars: counts.map { Double($0.1) }))

@@ -65,14 +65,15 @@ struct QuorumDrill {
             // More than were under way, so that the new leader has confirmed some.
             try await traffic.waitForConfirms(2 * Self.count)
         }
-        let books = traffic.books
+        let ledger = traffic.ledger
         return Outcome(
-            holds: books.missing == 0,
-            "Nothing was confirmed for \(books.longestPause.words). Of \(books.confirmed.grouped) confirmed messages "
-                + "\(books.missing.grouped) were lost, and \(books.duplicated.grouped) were in the queue twice.",
+            holds: ledger.missing == 0,
+            "Nothing was confirmed for \(ledger.longestPause.words). Of \(ledger.confirmed.grouped) confirmed messages "
+                + "\(ledger.missing.grouped) were lost, and \(ledger.duplicated.grouped) were in the queue twice.",
             figures: [
-                "outage_ms": books.longestPause.milliseconds.whole, "confirmed": books.confirmed, "lost": books.missing,
-                "duplicated": books.duplicated,
+                "outage_ms": ledger.longestPause.milliseconds.whole, "confirmed": ledger.confirmed,
+                "lost": ledger.missing,
+                "duplicated": ledger.duplicated,
             ])
     }
 
@@ -83,12 +84,12 @@ struct QuorumDrill {
         try await traffic.run(publishers: [bench.first], consumers: [bench.running[1]]) {
             try await traffic.waitForConfirms(Self.count)
         }
-        let books = traffic.books
+        let ledger = traffic.ledger
         return Outcome(
-            holds: books.missing == 0,
-            "With \(bench.running.count) of \(bench.nodes.count) nodes, \(books.confirmed.grouped) were confirmed and "
-                + "\(books.delivered.grouped) delivered.",
-            figures: ["confirmed": books.confirmed, "lost": books.missing])
+            holds: ledger.missing == 0,
+            "With \(bench.running.count) of \(bench.nodes.count) nodes, \(ledger.confirmed.grouped) were confirmed and "
+                + "\(ledger.delivered.grouped) delivered.",
+            figures: ["confirmed": ledger.confirmed, "lost": ledger.missing])
     }
 
     private func majority() async throws -> Outcome {

@@ -5,7 +5,7 @@ internal import WarrenAMQPClient
 /// confirmed, a consumer acknowledges after its work, and both connect to the next node when theirs fails.
 final class Traffic: Sendable {
     /// What became of each message.
-    struct Books {
+    struct Ledger {
         /// For each number: whether a publisher has seen its confirm, and how often a consumer has processed it.
         private(set) var messages: [(isConfirmed: Bool, deliveries: UInt8)] = []
         private(set) var confirmed = 0
@@ -56,7 +56,7 @@ final class Traffic: Sendable {
     private let bench: DrillRun
     private let route: DrillClient.Route
     private let queue: String
-    private let state = Mutex(Books())
+    private let state = Mutex(Ledger())
 
     /// Traffic for a queue, directly or through an exchange.
     init(_ bench: DrillRun, queue: String, exchange: String = "") {
@@ -64,7 +64,7 @@ final class Traffic: Sendable {
         route = DrillClient.Route(exchange: exchange, key: queue)
     }
 
-    var books: Books { state.withLock { $0 } }
+    var ledger: Ledger { state.withLock { $0 } }
 
     /// Runs clients that begin at these nodes, while `meanwhile` does its crashes. Then it waits until every message is
     /// confirmed, and takes what is left in the queue.
@@ -81,7 +81,7 @@ final class Traffic: Sendable {
             if !consumers.isEmpty { try await waitWhileDelivering() }
         }
         let rest = try await bench.drain(queue, at: bench.running[0])
-        state.withLock { books in for number in rest { books.process(number) } }
+        state.withLock { ledger in for number in rest { ledger.process(number) } }
     }
 
     /// Waits until so many more messages are confirmed.
@@ -135,10 +135,10 @@ final class Traffic: Sendable {
             try await client.selectConfirms()
             var answeredAt = ContinuousClock.now
             while true {
-                let numbers = state.withLock { books in
-                    books.resent += books.unconfirmed.count
-                    let wantsNew = books.isPublishing && open.count < Self.window
-                    return exchange(&books.unconfirmed, with: []) + books.newNumbers(wantsNew ? Self.batch : 0)
+                let numbers = state.withLock { ledger in
+                    ledger.resent += ledger.unconfirmed.count
+                    let wantsNew = ledger.isPublishing && open.count < Self.window
+                    return exchange(&ledger.unconfirmed, with: []) + ledger.newNumbers(wantsNew ? Self.batch : 0)
                 }
                 if open.isEmpty { answeredAt = .now }
                 open.formUnion(numbers)
@@ -168,7 +168,7 @@ final class Traffic: Sendable {
                 // A consumer that dies has done a part of its work, and has acknowledged none of it.
                 let isDying = mustCrash(.consumer)
                 let done = isDying ? deliveries.prefix(deliveries.count / 2) : deliveries[...]
-                state.withLock { books in for delivery in done { books.process(delivery.number) } }
+                state.withLock { ledger in for delivery in done { ledger.process(delivery.number) } }
                 if isDying { return await client.crash() }
                 if let last = deliveries.last { client.acknowledge(through: last) }
             }

@@ -8,10 +8,10 @@ struct DeliveryLedger: Sendable {
     var maxStrays = 65_536
 
     /// The broker's answer to a publish.
-    enum Word: UInt8 { case none, confirmed, refused, unknown }
+    enum PublishOutcome: UInt8 { case none, confirmed, refused, unknown }
 
     private struct Entry {
-        var word = Word.none
+        var word = PublishOutcome.none
         var hasCome = false
         /// Total time with a consumer attached when the message was confirmed, milliseconds.
         var since: UInt64 = 0
@@ -59,7 +59,7 @@ struct DeliveryLedger: Sendable {
         strays.removeAll()
     }
 
-    mutating func settle(_ number: UInt64, _ word: Word, at listened: UInt64) {
+    mutating func settle(_ number: UInt64, _ word: PublishOutcome, at listened: UInt64) {
         guard number >= first, number < next else { return }
         let place = Int(number - first)
         guard entries[offset: place].word == .none else { return }
@@ -78,7 +78,7 @@ struct DeliveryLedger: Sendable {
         if place == 0 { advance() }
     }
 
-    mutating func settle(through number: UInt64, _ word: Word, at listened: UInt64) {
+    mutating func settle(through number: UInt64, _ word: PublishOutcome, at listened: UInt64) {
         while firstOpen < next, firstOpen <= number {
             let open = firstOpen
             firstOpen += 1

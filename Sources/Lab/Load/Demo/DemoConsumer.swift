@@ -6,14 +6,14 @@ internal import WarrenAMQPClient
 /// two beats. In trouble it acknowledges slowly or never.
 struct DemoConsumer: Sendable {
     let flow: DemoFlow
-    let books: DeliveryAudits
+    let ledger: DeliveryAudits
     let repairs: DemoRepairs
     let topology: DemoTopology
     private let seen = Seen()
 
-    init(flow: DemoFlow, books: DeliveryAudits, repairs: DemoRepairs, topology: DemoTopology) {
+    init(flow: DemoFlow, ledger: DeliveryAudits, repairs: DemoRepairs, topology: DemoTopology) {
         self.flow = flow
-        self.books = books
+        self.ledger = ledger
         self.repairs = repairs
         self.topology = topology
     }
@@ -22,12 +22,12 @@ struct DemoConsumer: Sendable {
     private static let connectionForced: UInt16 = 320
 
     func run(_ channel: ClientChannel, _ ending: DemoLine.Ending) async throws {
-        let hands = Hands(self)
-        channel.onLoop { hands.attach(to: $0) }
+        let unacked = UnackedDeliveries(self)
+        channel.onLoop { unacked.attach(to: $0) }
         let prefetch = if case .stuck(let held)? = repairs.trouble(of: flow) { held } else { flow.prefetch }
         if prefetch > 0 { try await channel.call(BasicQos(prefetchCount: prefetch)) }
         if seen.isGone.load(ordering: .relaxed) {
-            _ = books.write(flow.queue) { $0.queueEmptied() }
+            _ = ledger.write(flow.queue) { $0.queueEmptied() }
             try await topology.declare(flow, on: channel)
             seen.isGone.store(false, ordering: .relaxed)
         }
@@ -39,9 +39,9 @@ struct DemoConsumer: Sendable {
             seen.isGone.store(true, ordering: .relaxed)
             throw ClientError.refused(code: 404, text: text)
         }
-        _ = books.write(flow.queue) { $0.attached(at: DeliveryAudits.now) }
-        defer { _ = books.write(flow.queue) { $0.detached(at: DeliveryAudits.now) } }
-        channel.onLoop { hands.tick($0) }
+        _ = ledger.write(flow.queue) { $0.attached(at: DeliveryAudits.now) }
+        defer { _ = ledger.write(flow.queue) { $0.detached(at: DeliveryAudits.now) } }
+        channel.onLoop { unacked.tick($0) }
         do {
             try await ending.wait()
         } catch {
@@ -49,10 +49,10 @@ struct DemoConsumer: Sendable {
             if case .stuck? = flow.trouble, case ClientError.refused(Self.connectionForced, _) = error {
                 repairs.repair(flow)
             }
-            await hands.drop(channel)
+            await unacked.drop(channel)
             throw error
         }
-        await hands.drop(channel)
+        await unacked.drop(channel)
     }
 
     /// State that one channel leaves to the next.
@@ -61,9 +61,9 @@ struct DemoConsumer: Sendable {
     }
 
     /// The unacknowledged deliveries of a consumer. Used only on its connection's event loop.
-    private final class Hands: @unchecked Sendable {
+    private final class UnackedDeliveries: @unchecked Sendable {
         private let flow: DemoFlow
-        private let books: DeliveryAudits
+        private let ledger: DeliveryAudits
         private let repairs: DemoRepairs
         private let mark: UInt32
         private var held: [UInt64] = []
@@ -74,8 +74,8 @@ struct DemoConsumer: Sendable {
 
         init(_ owner: DemoConsumer) {
             flow = owner.flow
-            books = owner.books
-            mark = books.mark(of: flow.queue)
+            ledger = owner.ledger
+            mark = ledger.mark(of: flow.queue)
             repairs = owner.repairs
             if case .slow(let perSecond)? = flow.trouble { pace = DemoPace(perSecond: perSecond) }
         }
@@ -95,7 +95,7 @@ struct DemoConsumer: Sendable {
             guard let message = DemoMessage(delivery.body), message.mark == mark else { return nil }
             // A dead letter that the user has sent back is no duplicate.
             let isSentBack = delivery.message.wasDeadLettered
-            _ = books.write(flow.queue) {
+            _ = ledger.write(flow.queue) {
                 $0.received(
                     message.number, from: message.publisher, isRedelivered: delivery.isRedelivered || isSentBack,
                     at: DeliveryAudits.now)

@@ -9,7 +9,7 @@ struct DemoPublisher: Sendable {
     let publisher: Int
     /// Factor for the message rate of the flow.
     let rate: Double
-    let books: DeliveryAudits
+    let ledger: DeliveryAudits
     let beat: DemoBeat
 
     /// Maximum number of unconfirmed publishes.
@@ -17,7 +17,7 @@ struct DemoPublisher: Sendable {
 
     func run(_ channel: ClientChannel, _ ending: DemoLine.Ending) async throws {
         let session = Session(self)
-        defer { _ = books.write(flow.queue) { $0.disconnected(publisher) } }
+        defer { _ = ledger.write(flow.queue) { $0.disconnected(publisher) } }
         channel.onLoop { session.attach(to: $0) }
         switch flow.safety {
         case .confirms: try await channel.call(ConfirmSelect())
@@ -38,7 +38,7 @@ struct DemoPublisher: Sendable {
     private final class Session: @unchecked Sendable {
         private let flow: DemoFlow
         private let publisher: Int
-        private let books: DeliveryAudits
+        private let ledger: DeliveryAudits
         private let beat: DemoBeat
         private let mark: UInt32
         private let template: PublishTemplate
@@ -57,9 +57,9 @@ struct DemoPublisher: Sendable {
         init(_ owner: DemoPublisher) {
             flow = owner.flow
             publisher = owner.publisher
-            books = owner.books
+            ledger = owner.ledger
             beat = owner.beat
-            mark = books.mark(of: flow.queue)
+            mark = ledger.mark(of: flow.queue)
             bodies = flow.document.bodies()
             let flaws = flow.deadLetterExchange == nil ? [] : DemoFlaw.allCases
             flawedBodies = Dictionary(uniqueKeysWithValues: flaws.map { ($0, owner.flow.document.bodies(with: $0)) })
@@ -103,7 +103,7 @@ struct DemoPublisher: Sendable {
             var last: UInt64?
             for _ in 0..<min(due, Int(room)) where channel.isWritable {
                 published += 1
-                let number = books.write(flow.queue) { $0.published(by: publisher) } ?? published
+                let number = ledger.write(flow.queue) { $0.published(by: publisher) } ?? published
                 if base == nil { base = number - 1 }
                 send(number, on: channel)
                 last = number
@@ -132,7 +132,7 @@ struct DemoPublisher: Sendable {
         }
 
         private func settle(through number: UInt64, isConfirmed: Bool) {
-            _ = books.write(flow.queue) {
+            _ = ledger.write(flow.queue) {
                 $0.settled(through: number, by: publisher, isConfirmed: isConfirmed, at: DeliveryAudits.now)
             }
         }
@@ -146,7 +146,7 @@ struct DemoPublisher: Sendable {
             } else {
                 settledBeyond.insert(tag)
                 while settledBeyond.remove(settled + 1) != nil { settled += 1 }
-                _ = books.write(flow.queue) {
+                _ = ledger.write(flow.queue) {
                     $0.settled(base + tag, by: publisher, isConfirmed: isAck, at: DeliveryAudits.now)
                 }
             }
@@ -156,7 +156,7 @@ struct DemoPublisher: Sendable {
         /// that a queue has it.
         private func cameBack(_ body: UnsafeRawBufferPointer) {
             guard let message = DemoMessage(body), message.mark == mark else { return }
-            _ = books.write(flow.queue) {
+            _ = ledger.write(flow.queue) {
                 $0.settled(message.number, by: publisher, isConfirmed: false, at: DeliveryAudits.now)
             }
         }

@@ -20,7 +20,7 @@ package import WarrenManagementModel
 package struct DemoWorkload: Sendable {
     private let uris: [AMQPURI]
     private let rate: Double
-    let books = DeliveryAudits(DemoFlow.all)
+    let ledger = DeliveryAudits(DemoFlow.all)
     private let repairs = DemoRepairs()
     private let beat = DemoBeat()
 
@@ -41,14 +41,14 @@ package struct DemoWorkload: Sendable {
 
     /// What its publishers and consumers have counted since they began.
     package var counts: ClusterTimeline.Clients {
-        let counts = books.counts
+        let counts = ledger.counts
         return ClusterTimeline.Clients(
             confirmed: counts.confirmed, lost: counts.lost, duplicated: counts.duplicated)
     }
 
     /// The user has purged a queue: its messages do not count as lost, and its slow consumer keeps up from now on.
     package func purged(_ queue: String) {
-        _ = books.write(queue) { $0.queueEmptied() }
+        _ = ledger.write(queue) { $0.queueEmptied() }
         if let flow = DemoFlow.all.first(where: { $0.queue == queue }), case .slow? = flow.trouble {
             repairs.repair(flow)
         }
@@ -99,13 +99,13 @@ package struct DemoWorkload: Sendable {
         await withTaskGroup(of: Void.self) { tasks in
             for flow in DemoFlow.all {
                 for service in flow.consumers {
-                    let consumer = DemoConsumer(flow: flow, books: books, repairs: repairs, topology: topology)
+                    let consumer = DemoConsumer(flow: flow, ledger: ledger, repairs: repairs, topology: topology)
                     tasks.addTask { await line(service, topology.group).keep(consumer.run) }
                 }
             }
             tasks.addTask {
                 while !Task.isCancelled {
-                    books.look()
+                    ledger.look()
                     try? await Task.sleep(for: Self.lookInterval)
                 }
             }
@@ -116,7 +116,7 @@ package struct DemoWorkload: Sendable {
         await withTaskGroup(of: Void.self) { tasks in
             for flow in DemoFlow.all {
                 for (number, service) in flow.publishers.enumerated() {
-                    let publisher = DemoPublisher(flow: flow, publisher: number, rate: rate, books: books, beat: beat)
+                    let publisher = DemoPublisher(flow: flow, publisher: number, rate: rate, ledger: ledger, beat: beat)
                     tasks.addTask { await line(service, group).keep(publisher.run) }
                 }
             }
@@ -154,7 +154,7 @@ package struct DemoWorkload: Sendable {
 
     private func drain(for span: Duration) async {
         let end = ContinuousClock.now + span
-        while books.awaited > 0, ContinuousClock.now < end { try? await Task.sleep(for: .milliseconds(20)) }
-        books.close()
+        while ledger.awaited > 0, ContinuousClock.now < end { try? await Task.sleep(for: .milliseconds(20)) }
+        ledger.close()
     }
 }

@@ -104,14 +104,14 @@ package struct QueueSettings: Hashable, Sendable {
     package var node: String?
 
     /// Its type, kept as the argument `x-queue-type`; `nil` leaves the choice to the broker (classic by default).
-    package var type: String? {
-        get { arguments["x-queue-type"]?.stringValue }
-        set { arguments["x-queue-type"] = newValue.map(JSONValue.string) }
+    package var type: QueueType? {
+        get { arguments["x-queue-type"]?.stringValue.map(QueueType.init(rawValue:)) }
+        set { arguments["x-queue-type"] = newValue.map { .string($0.rawValue) } }
     }
 
     /// Settings, durable by default.
     package init(
-        durable: Bool = true, autoDelete: Bool = false, type: String? = nil,
+        durable: Bool = true, autoDelete: Bool = false, type: QueueType? = nil,
         arguments: [String: JSONValue] = [:]
     ) {
         self.durable = durable

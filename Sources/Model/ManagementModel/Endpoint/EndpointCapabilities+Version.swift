@@ -57,11 +57,11 @@ extension EndpointCapabilities {
     }
 
     /// The types of queues that can be declared, the usual one first.
-    package var queueTypes: [String] {
+    package var queueTypes: [QueueType] {
         switch product {
-        case .warren: ["classic", "quorum"]
-        case .lavinMQ: ["classic", "stream"]
-        case .rabbitMQ, .other: ["classic", "quorum", "stream"]
+        case .warren: [.classic, .quorum]
+        case .lavinMQ: [.classic, .stream]
+        case .rabbitMQ, .other: [.classic, .quorum, .stream]
         }
     }
 }

@@ -11,7 +11,7 @@ package struct QueueCounts: Hashable, Sendable {
     package struct Entry: Hashable, Sendable, Codable {
         package var id: QueueID
         /// "classic", "quorum", "stream" or a plugin's type.
-        package var type: String?
+        package var type: QueueType?
         /// The node that stores or leads the queue.
         package var node: String?
         /// Messages waiting for a consumer, 0 to ``QueueCounts/maxCount``.
@@ -30,7 +30,7 @@ package struct QueueCounts: Hashable, Sendable {
 
         /// A queue with the figures that are known.
         package init(
-            _ id: QueueID, type: String? = nil, node: String? = nil, ready: Int? = nil, unacknowledged: Int? = nil,
+            _ id: QueueID, type: QueueType? = nil, node: String? = nil, ready: Int? = nil, unacknowledged: Int? = nil,
             consumers: Int? = nil
         ) {
             self.id = id

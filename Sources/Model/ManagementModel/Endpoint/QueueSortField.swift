@@ -47,7 +47,7 @@ package enum QueueSortField: String, Hashable, Sendable, CaseIterable {
         switch self {
         case .name: queue.name
         case .vhost: queue.vhost
-        case .type: queue.type
+        case .type: queue.type?.rawValue
         case .state: queue.state
         case .node: queue.node
         case .messages, .messagesReady, .messagesUnacknowledged, .consumers, .memory, .publishRate, .deliverRate,

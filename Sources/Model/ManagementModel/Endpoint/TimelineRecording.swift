@@ -49,9 +49,9 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
     /// A node and its current state.
     package struct Node: Hashable, Sendable, Codable {
         package var name: String
-        package var state: FaultState.State
+        package var state: NodeState
 
-        package init(name: String, state: FaultState.State) {
+        package init(name: String, state: NodeState) {
             self.name = name
             self.state = state
         }
@@ -63,7 +63,7 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
         package var vhost: String
         package var name: String
         /// "classic", "quorum", or "mirrored" for a classic queue with mirrors.
-        package var type: String
+        package var type: QueueType
         /// Its leader, or the home node of a classic queue; nil while there is none.
         package var leader: String?
         /// The nodes that hold its contents.
@@ -79,7 +79,7 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
 
         /// A queue with these confirms.
         package init(
-            vhost: String, name: String, type: String, leader: String? = nil, members: [String] = [],
+            vhost: String, name: String, type: QueueType, leader: String? = nil, members: [String] = [],
             online: [String] = [], start: Double = 0, confirms: [Int] = []
         ) {
             self.vhost = vhost
@@ -153,7 +153,7 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
         /// The term, where it is about a leader.
         package var term: Int?
         /// The state of the node after it, as a console has judged it.
-        package var state: FaultState.State?
+        package var state: NodeState?
         /// The fault that it is: one that was injected, or a link that a console has found cut or healed.
         package var fault: Fault?
         /// Whether a user caused it on purpose.
@@ -164,7 +164,7 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
         /// An event at a time.
         package init(
             at: Double, notBefore: Double? = nil, kind: Kind, node: String, vhost: String? = nil, queue: String? = nil,
-            term: Int? = nil, state: FaultState.State? = nil, fault: Fault? = nil, isInjected: Bool = false,
+            term: Int? = nil, state: NodeState? = nil, fault: Fault? = nil, isInjected: Bool = false,
             text: String = ""
         ) {
             self.at = at

@@ -12,20 +12,22 @@ package enum PolicyTable: Sendable {
     package init(_ broker: EndpointCapabilities) { self = broker.isRabbitMQ4 ? .rabbitMQ4 : .rabbitMQ3 }
 
     /// Whether queues of a type lack a setting.
-    package func type(_ type: String, lacks setting: String) -> Bool { types(with: setting)?.contains(type) == false }
+    package func type(_ type: QueueType, lacks setting: String) -> Bool {
+        types(with: setting)?.contains(type) == false
+    }
 
     /// Nil if every type has the setting.
-    private func types(with setting: String) -> [String]? {
+    private func types(with setting: String) -> [QueueType]? {
         switch setting {
         case "ha-mode", "ha-params", "ha-sync-mode", "ha-promote-on-failure", "ha-promote-on-shutdown", "queue-mode",
             "max-priority", "queue-master-locator":
-            ["classic"]
-        case "delivery-limit", "dead-letter-strategy", "target-group-size": ["quorum"]
-        case "max-age", "stream-max-segment-size-bytes", "initial-cluster-size": ["stream"]
+            [.classic]
+        case "delivery-limit", "dead-letter-strategy", "target-group-size": [.quorum]
+        case "max-age", "stream-max-segment-size-bytes", "initial-cluster-size": [.stream]
         case "expires", "message-ttl", "dead-letter-exchange", "dead-letter-routing-key", "max-length", "overflow":
-            ["classic", "quorum"]
-        case "max-in-memory-length", "max-in-memory-bytes": self == .rabbitMQ3 ? ["classic", "quorum"] : ["quorum"]
-        case "queue-leader-locator": self == .rabbitMQ3 ? ["quorum", "stream"] : nil
+            [.classic, .quorum]
+        case "max-in-memory-length", "max-in-memory-bytes": self == .rabbitMQ3 ? [.classic, .quorum] : [.quorum]
+        case "queue-leader-locator": self == .rabbitMQ3 ? [.quorum, .stream] : nil
         default: nil
         }
     }
@@ -36,30 +38,30 @@ package enum PolicySubject: CaseIterable, Sendable {
     case exchange, classicQueue, quorumQueue, stream
 
     /// Nil for a plugin's type. A queue without a type is classic.
-    package init?(queueType: String?) {
-        guard let subject = Self.allCases.first(where: { $0.queueType == queueType ?? "classic" }) else { return nil }
+    package init?(queueType: QueueType?) {
+        guard let subject = Self.allCases.first(where: { $0.queueType == queueType ?? .classic }) else { return nil }
         self = subject
     }
 
-    var queueType: String? {
+    var queueType: QueueType? {
         switch self {
         case .exchange: nil
-        case .classicQueue: "classic"
-        case .quorumQueue: "quorum"
-        case .stream: "stream"
+        case .classicQueue: .classic
+        case .quorumQueue: .quorum
+        case .stream: .stream
         }
     }
 }
 
 extension PolicyInfo {
     /// Whether `apply-to` names queues of a type, or with nil exchanges.
-    package func targets(_ queueType: String?) -> Bool {
+    package func targets(_ queueType: QueueType?) -> Bool {
         guard let queueType else { return ["all", "exchanges"].contains(appliesTo) }
         return ["all", "queues", "\(queueType)_queues", "\(queueType)s"].contains(appliesTo)
     }
 
     /// The settings that keep this policy from queues of a type, by name.
-    package func settings(lackedBy queueType: String, in table: PolicyTable) -> [String] {
+    package func settings(lackedBy queueType: QueueType, in table: PolicyTable) -> [String] {
         definition.keys.filter { table.type(queueType, lacks: $0) }.sorted()
     }
 }

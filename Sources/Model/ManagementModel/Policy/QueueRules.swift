@@ -18,7 +18,7 @@ package struct QueueRules: Hashable, Sendable {
         "max-length", "max-length-bytes", "message-ttl", "expires", "delivery-limit",
     ]
 
-    private let type: String?
+    private let type: QueueType?
     private let arguments: [String: JSONValue]
     private let policy: [String: JSONValue]
     /// False for a stream, whose limits are its retention and remove segments, not messages. Also false for the many
@@ -31,7 +31,7 @@ package struct QueueRules: Hashable, Sendable {
     }
 
     /// `policy` has the settings of the policy and the operator policy together.
-    package init(type: String?, arguments: [String: JSONValue], policy: [String: JSONValue]) {
+    package init(type: QueueType?, arguments: [String: JSONValue], policy: [String: JSONValue]) {
         (self.type, self.arguments, self.policy) = (type, arguments, policy)
         hasQueueSettings = type != "stream" && !(policy.isEmpty && arguments.keys.allSatisfy { $0 == "x-queue-type" })
     }
@@ -41,7 +41,7 @@ package struct QueueRules: Hashable, Sendable {
         guard let wanted = policy[setting] else { return arguments["x-" + setting] == nil ? nil : .argument }
         guard let declared = arguments["x-" + setting] else { return .policy }
         // Only here the policy wins over the argument (RabbitMQ, `rabbit_quorum_queue`).
-        if setting == "overflow", type == "quorum" { return .policy }
+        if setting == "overflow", type == .quorum { return .policy }
         guard Self.limits.contains(setting), let wanted = wanted.integerValue, wanted >= 0 else { return .argument }
         // A negative number means no limit.
         return declared.integerValue.map { (0...wanted).contains($0) } == true ? .argument : .policy
@@ -70,19 +70,19 @@ package struct QueueRules: Hashable, Sendable {
     /// How often a message may be delivered; nil for no limit. Without a broker, only arguments and policies count.
     package func deliveryLimit(on broker: EndpointCapabilities?) -> Int? {
         guard self["delivery-limit"] == nil else { return limit("delivery-limit") }
-        return type == "quorum" && broker?.isRabbitMQ4 == true ? Self.defaultDeliveryLimit : nil
+        return type == .quorum && broker?.isRabbitMQ4 == true ? Self.defaultDeliveryLimit : nil
     }
 
     /// Whether the queue can be full.
     package var limitsLength: Bool { maxLength != nil || maxBytes != nil }
     /// A quorum queue takes `reject-publish-dlx` for `drop-head`.
     package var refusesWhenFull: Bool {
-        overflow == "reject-publish" || overflow == "reject-publish-dlx" && type != "quorum"
+        overflow == "reject-publish" || overflow == "reject-publish-dlx" && type != .quorum
     }
     /// Whether a new message pushes the oldest one out of the full queue.
     package var dropsHead: Bool { limitsLength && !refusesWhenFull }
     /// Whether it asks to keep dead letters until their queues confirm them.
-    package var wantsAtLeastOnce: Bool { type == "quorum" && text("dead-letter-strategy") == "at-least-once" }
+    package var wantsAtLeastOnce: Bool { type == .quorum && text("dead-letter-strategy") == "at-least-once" }
 
     private func limit(_ setting: String) -> Int? {
         hasQueueSettings ? self[setting]?.integerValue.flatMap { $0 < 0 ? nil : $0 } : nil

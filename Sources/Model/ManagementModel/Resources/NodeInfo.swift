@@ -122,7 +122,7 @@ package struct NodeInfo: Hashable, Sendable, Codable {
 
 extension NodeInfo {
     /// The state as far as the node list tells. RabbitMQ still lists a node as being drained after it has stopped.
-    package var state: FaultState.State {
+    package var state: NodeState {
         if beingDrained == true { return running == false ? .stopped : .draining }
         return running == false ? .down : .running
     }

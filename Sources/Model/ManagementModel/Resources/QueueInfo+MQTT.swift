@@ -1,8 +1,5 @@
 /// The queues of RabbitMQ's MQTT plugin: one for each client and quality of service.
 extension QueueInfo {
-    /// The type of a queue that only passes messages on to its client. It never has counts.
-    package static let mqttQoS0Type = "rabbit_mqtt_qos0_queue"
-
     /// The id of the MQTT client whose subscriptions it holds; nil for any other queue.
     package var mqttClient: String? {
         let prefix = "mqtt-subscription-"

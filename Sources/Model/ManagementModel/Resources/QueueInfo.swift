@@ -40,7 +40,7 @@ package struct QueueFields: Hashable, Sendable, Codable {
     /// Its name within the vhost.
     package var name: String
     /// "classic", "quorum", "stream" or a plugin's type; `nil` where the broker does not say.
-    package var type: String?
+    package var type: QueueType?
     /// Whether its definition survives a restart.
     package var durable: Bool?
     /// Whether it is deleted with its last consumer.
@@ -183,9 +183,7 @@ package struct QueueFields: Hashable, Sendable, Codable {
         vhost = try container.decode(String.self, forKey: .vhost)
         name = try container.decode(String.self, forKey: .name)
         arguments = container.table(.arguments)
-        type = container.text(.type) ?? arguments["x-queue-type"]?.stringValue
-        // The list without statistics has another name for this type.
-        if type == "MQTT QoS 0" { type = QueueInfo.mqttQoS0Type }
+        type = (container.text(.type) ?? arguments["x-queue-type"]?.stringValue).map(QueueType.init(rawValue:))
         durable = container.lenient(.durable)
         autoDelete = container.lenient(.autoDelete)
         exclusive = container.lenient(.exclusive)

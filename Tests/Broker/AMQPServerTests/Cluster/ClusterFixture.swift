@@ -47,9 +47,9 @@ extension RunningCluster {
         }
     }
 
-    func state(of number: Int) async throws -> FaultState.State { try await faults().nodes[number - 1].state }
+    func state(of number: Int) async throws -> NodeState { try await faults().nodes[number - 1].state }
 
-    func wait(for number: Int, toBe state: FaultState.State) async throws {
+    func wait(for number: Int, toBe state: NodeState) async throws {
         try await eventually("node \(number) to be \(state.rawValue)") {
             try await self.state(of: number) == state ? true : nil
         }

@@ -10,6 +10,7 @@ import WarrenMessagesModel
 import WarrenMonitor
 import WarrenTestSupport
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
 
 /// Makes the console's changes on random topologies. After each change, all objects and counts of the vhost must be
@@ -111,9 +112,9 @@ private struct TopologyRun {
         }
         let deletion = Mutation.deleteVhost(topology.vhost)
         let words = try await deletion.readAnew(endpoint).get().describe("")
-        try require(words[0].hasPrefix(Figures.counted(expected.queues.count, "queue")), "the dialog says \(words)")
+        try require(words[0].hasPrefix(expected.queues.count.counting("queue")), "the dialog says \(words)")
         try require(
-            words[1].hasPrefix(Figures.counted(expected.clients.count, "connection")), "the dialog says \(words)")
+            words[1].hasPrefix(expected.clients.count.counting("connection")), "the dialog says \(words)")
         _ = try await deletion.run(context).get()
         try require(await deletion.isDone(at: endpoint) == true, "the vhost is still there")
         for connection in connections { await connection.abort() }

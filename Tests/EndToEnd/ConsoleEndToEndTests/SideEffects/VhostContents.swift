@@ -1,6 +1,7 @@
 import WarrenAMQP
 import WarrenManagementModel
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
 
 /// All objects of a vhost with their counts: as a broker lists them, or as they must be after a change.

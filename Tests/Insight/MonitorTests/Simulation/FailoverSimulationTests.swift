@@ -58,7 +58,7 @@ private struct Referee {
 
     // MARK: What is true
 
-    private func isTrue(_ claim: ClusterNode.State, of node: Int, isHearsay: Bool, at time: Double) -> Bool {
+    private func isTrue(_ claim: NodeState, of node: Int, isHearsay: Bool, at time: Double) -> Bool {
         let phase = history.phase(node, at: time)
         let others = TrueHistory.nodes.filter { $0 != node }
         let isApart = others.contains { history.areApart(node, $0, at: time) }

@@ -71,7 +71,7 @@ extension Node {
     func figures(of queue: Queue) -> QueueInfo {
         if queue.settings.isQuorum { return quorumFigures(of: queue) }
         var info = QueueInfo(vhost: queue.virtualHost.name, name: queue.name)
-        info.type = "classic"
+        info.type = .classic
         info.node = homeName(of: queue)
         guard let classic = queue.classic else { return info }
         info.state = "running"

@@ -22,7 +22,7 @@ extension Node {
     /// The figures of a quorum queue as its member here knows them; none without a member.
     func quorumFigures(of queue: Queue) -> QueueInfo {
         var info = QueueInfo(vhost: queue.virtualHost.name, name: queue.name)
-        info.type = QuorumSettings.type
+        info.type = .quorum
         guard let member = quorum.member(queue.id) else { return info }
         info.leader = member.leader.map(nodeName)
         info.node = info.leader
@@ -64,7 +64,7 @@ extension Node {
     func quorumTimeline(of queue: Queue, _ id: QueueID) -> ClusterTimeline.Queue {
         let holders = quorumHolders(of: queue)
         return ClusterTimeline.Queue(
-            vhost: id.vhost, name: id.name, type: QuorumSettings.type,
+            vhost: id.vhost, name: id.name, type: .quorum,
             leader: quorum.member(queue.id)?.leader.map(nodeName), members: holders.map(nodeName),
             online: holders.filter(isOnline).map(nodeName))
     }

@@ -7,14 +7,14 @@ import WarrenTerminal
 extension PanelID { static let audit = PanelID(AuditPanel.self) }
 
 /// The paths on which messages can be lost, with the changes that close them.
-struct AuditPanel: Panel {
+struct AuditPanel: ListPanel {
     static let title = PanelTitle(
         name: "audit", tab: "Audit", summary: "where messages can be lost, and the change that prevents it")
     static let polls: Set<Resource> = [.list(AuditResults.list)]
     static let hides = HiddenObjects.otherVhosts
     static let actions = PanelActions(both: [.fix, .showDrill])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "result", auditColumns, plural: "results", firstOrder: ListOrder(key: 2),
         emptyHint: "The broker has no queue to audit.",
         items: { $0.monitor[AuditResults.list].map(\.page) }, ref: { $0.ref }, unlisted: { _ in nil },

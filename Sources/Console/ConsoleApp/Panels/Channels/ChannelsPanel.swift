@@ -6,13 +6,13 @@ import WarrenTerminal
 extension PanelID { static let channels = PanelID(ChannelsPanel.self) }
 
 /// Every channel.
-struct ChannelsPanel: Panel {
+struct ChannelsPanel: ListPanel {
     static let title = PanelTitle(name: "channels", tab: "Channels", key: "5", summary: "every channel")
     static let polls: Set<Resource> = [.list(.channels)]
     static let hides = HiddenObjects.otherUsers
     static let actions = PanelActions(both: [.closeConnection])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "channel", ChannelRows.columns, items: { $0.monitor.channels }, ref: { .channel($0.name) },
         unlisted: { .channel($0.name) },
         rows: { channels, state in channels.map { ChannelRows.row($0).explained(by: state.problems.of($0)) } })
@@ -61,15 +61,6 @@ struct ChannelsPanel: Panel {
     }
 }
 
-extension PolledList<Page<ChannelInfo>> {
-    /// Only the channels tell of waiting confirms, whose chart on the overview should have no gaps.
-    static let channels = Self(
-        "channels", isPolledWhileHidden: true, isCachedByBroker: true, rowCount: \.items.count,
-        readings: { $0.isWhole ? [.channels($0.items)] : [] },
-        fetch: { endpoint, vhost throws(EndpointError) in try await endpoint.channels(ListRequest(vhost: vhost)) },
-        receive: { page, _, history, now in history.record(channels: page.items, at: now) })
-}
-
 extension ShownProblems {
     /// Those problems of its connection in which a channel takes part.
     func of(_ channel: ChannelInfo) -> [Problem] {
@@ -83,13 +74,6 @@ extension ShownProblems {
             default: channel.messagesUnacknowledged ?? 0 > 0
             }
         }
-    }
-}
-
-extension MonitorState {
-    var channels: Sample<Page<ChannelInfo>> {
-        get { self[.channels] }
-        set { self[.channels] = newValue }
     }
 }
 

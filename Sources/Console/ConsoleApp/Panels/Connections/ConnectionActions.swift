@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
@@ -75,7 +76,7 @@ extension Mutation {
 }
 
 extension BlastRadius {
-    static func closing(_ connection: ConnectionInfo, effects: SideEffects = SideEffects()) -> BlastRadius {
+    static func closing(_ connection: ConnectionInfo, effects: SideEffects = SideEffects.empty) -> BlastRadius {
         let channels = connection.channels.map { $0 == 1 ? "1 channel" : "\(Figures.exact($0)) channels" }
         // Several connections may have one name.
         let address = connection.address.flatMap { connection.title.contains($0) ? nil : " at " + $0 } ?? ""

@@ -6,13 +6,13 @@ import WarrenTerminal
 extension PanelID { static let consumers = PanelID(ConsumersPanel.self) }
 
 /// Every consumer, with the unacknowledged deliveries of its channel.
-struct ConsumersPanel: Panel {
+struct ConsumersPanel: ListPanel {
     static let title = PanelTitle(name: "consumers", tab: "Consumers", key: "9", summary: "every consumer")
     static let polls: Set<Resource> = [.list(.consumers)]
     static let hides = HiddenObjects.otherUsers
     static let actions = PanelActions(both: [.closeConnection])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "consumer", ConsumerRows.columns, items: { $0.monitor[.consumers] }, ref: { $0.ref }, unlisted: { _ in nil },
         rows: { consumers, state in
             consumers.map { listed in

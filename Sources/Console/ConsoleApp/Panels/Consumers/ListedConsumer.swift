@@ -85,7 +85,7 @@ extension ListedConsumer: Encodable {
 
 extension PolledList<Page<ListedConsumer>> {
     /// At most this many consumers are listed, and this many channels are requested.
-    static let maxConsumers = 2_000
+    static let maxConsumers = Wiring.maxConsumers
 
     static let consumers = Self(
         "consumers", rowCount: \.items.count,

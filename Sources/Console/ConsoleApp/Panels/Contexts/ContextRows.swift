@@ -79,9 +79,9 @@ enum ContextRows {
     }
 
     /// What the selected row means.
-    static func words(_ state: ConsoleState) -> RowWords? {
+    static func words(_ state: ConsoleState) -> RowDescription? {
         guard state.settings.contexts.contains(where: \.isConfigured) else {
-            return RowWords(
+            return RowDescription(
                 text: "There are no contexts yet. \(state.keyName(of: .addContext)) adds one of your brokers.",
                 role: .dim)
         }
@@ -101,6 +101,6 @@ enum ContextRows {
             case .noLogin, .noTunnel, .refused:
                 "\(line.error?.contextWords ?? ""). \(state.keyName(of: .refresh)) tries again."
             }
-        return RowWords(text: "\(line.label.name): \(text)", role: health == .ok ? .dim : health.role)
+        return RowDescription(text: "\(line.label.name): \(text)", role: health == .ok ? .dim : health.role)
     }
 }

@@ -9,13 +9,13 @@ extension PanelID {
 }
 
 /// The list of contexts: one line for each context.
-struct ContextsPanel: Panel {
+struct ContextsPanel: ListPanel, BackgroundPanel {
     static let title = PanelTitle(
         name: "contexts", tab: "Contexts", summary: "all brokers of the configuration; enter switches")
     static let isPerVhost = false
     static let actions = PanelActions(list: [.addContext])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "context", ContextRows.columns, items: { Sample(value: $0.contextList.lines).page() },
         ref: { .context($0.label.name) },
         unlisted: { _ in nil }, words: ContextRows.words, refresh: ContextRows.refresh,
@@ -48,12 +48,12 @@ struct ContextsPanel: Panel {
     }
 
     /// The brokers side by side on one scale, the selected one first.
-    static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings {
+    static func relatedObjects(_ ref: ObjectRef, _ state: ConsoleState) -> RelatedObjects {
         let answered = state.contextList.lines.filter { !$0.points.isEmpty }
         let lines =
             (answered.filter { $0.label.name == ref.id.name } + answered.filter { $0.label.name != ref.id.name })
             .prefix(state.panelSize.columns / chartWidth)
-        return Surroundings(charts: [
+        return RelatedObjects(charts: [
             TimeChart(lines.map { .init("\($0.label.name) in", .publish, $0.points, at: \.time, \.publish) }),
             TimeChart(
                 lines.map { .init("\($0.label.name) ready", .depth, $0.points, at: \.time, \.ready, .count) }),

@@ -1,3 +1,4 @@
+package import WarrenChanges
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenTerminal
@@ -121,7 +122,7 @@ extension Mutation {
                 switch result {
                 case .success(.compared(let found)):
                     let text =
-                        "import: \(Figures.counted(sent.count, "definition")) sent; compared again: \(found.summary)"
+                        "import: \(sent.count.counting("definition")) sent; compared again: \(found.summary)"
                     state.status = StatusMessage(outcome: found.sentCount == 0 ? .accepted : .failed, text: text)
                 case .failure(.notBegun): break
                 case .failure: state.status?.text += ". A part may be there: compare again."
@@ -134,6 +135,20 @@ extension Mutation {
 }
 
 extension DefinitionsComparison {
+    /// The differences under a head for each verdict, then the notes and the summary. Free of control characters.
+    package var lines: [String] {
+        let heads = [
+            "An import would add:", "An import would change (here → source):",
+            "An import cannot change (here → source):",
+            "Only on this broker; an import leaves them:",
+        ]
+        let groups = heads.enumerated().flatMap { rank, head in
+            let lines = differences.filter { $0.verdict.label.rank == rank }.map { "  " + $0.line }
+            return lines.isEmpty ? [] : [head] + lines
+        }
+        return (groups + notes + [summary.capitalizedFirst + "."]).map(\.visible)
+    }
+
     /// What an import does, for its confirmation.
     fileprivate func sentences(isFiltered: Bool) -> [String] {
         func kinds(_ verdict: Difference.Verdict, _ verb: String) -> String? {
@@ -159,21 +174,21 @@ extension Form {
         Form(
             "Export definitions", verb: "Export",
             warning: "The file holds the hashes of passwords, and the passwords in URIs.",
-            fields: [.suggestion("file", "definitions.json").hint("a new file; none is overwritten"), scope(state)],
+            fields: [.suggestion(.file, "definitions.json").hint("a new file; none is overwritten"), scope(state)],
             at: state.now
         ) { fields throws(Problem) in
-            if fields[0].text.isEmpty { throw Problem(0, "a file is needed") }
-            return .exportDefinitions(to: fields[0].text, vhost: fields[1].filled)
+            if fields[.file].text.isEmpty { throw Problem(.file, "a file is needed") }
+            return .exportDefinitions(to: fields[.file].text, vhost: fields[.vhost].filled)
         }
     }
 
     fileprivate static func compareWithFile(_ state: ConsoleState) -> Form {
-        let file = Field.suggestion("file", "definitions.json").hint("JSON, as RabbitMQ, LavinMQ or Warren exports it")
+        let file = Field.suggestion(.file, "definitions.json").hint("JSON, as RabbitMQ, LavinMQ or Warren exports it")
         return Form("Compare with a file", verb: "Compare", fields: [file, scope(state), passwords], at: state.now) {
             fields throws(Problem) in
-            let path = fields[0].text
-            if path.isEmpty { throw Problem(0, "a file is needed") }
-            return .compare(with: path, vhost: fields[1].filled, takesPasswords: fields[2].isOn) {
+            let path = fields[.file].text
+            if path.isEmpty { throw Problem(.file, "a file is needed") }
+            return .compare(with: path, vhost: fields[.vhost].filled, takesPasswords: fields[.passwords].isOn) {
                 _ throws(EndpointError) in try .read(file: path)
             }
         }
@@ -183,20 +198,25 @@ extension Form {
         Form(
             "Compare with another broker", verb: "Compare",
             fields: [
-                .text("broker").completing(
+                .text(.broker).completing(
                     .fixed(state.settings.contexts.map(\.name).filter { $0 != state.contextName })
                 )
                 .hint("the name of a context, or a URL such as https://mq.example:15671"),
-                .text("user").hint("only for a URL; empty for guest"), .secret("password").hint("only for a URL"),
+                .text(.user).hint("only for a URL; empty for guest"), .secret(.password).hint("only for a URL"),
                 scope(state), passwords,
             ], at: state.now
         ) { fields throws(Problem) in
-            let other = OtherBroker(name: fields[0].text, user: fields[1].filled, password: fields[2].filled)
-            if other.name.isEmpty { throw Problem(0, "a context or a URL is needed") }
-            if other.name.contains("@") { throw Problem(0, "put the user and the password into their own fields") }
-            if !other.isURL, other.user ?? other.password != nil { throw Problem(1, "a context has its own login") }
-            if other.user != nil, other.password == nil { throw Problem(2, "the user's password is needed") }
-            return .compare(with: other.name.hidingPasswords, vhost: fields[3].filled, takesPasswords: fields[4].isOn) {
+            let other = OtherBroker(
+                name: fields[.broker].text, user: fields[.user].filled, password: fields[.password].filled)
+            if other.name.isEmpty { throw Problem(.broker, "a context or a URL is needed") }
+            if other.name.contains("@") {
+                throw Problem(.broker, "put the user and the password into their own fields")
+            }
+            if !other.isURL, other.user ?? other.password != nil { throw Problem(.user, "a context has its own login") }
+            if other.user != nil, other.password == nil { throw Problem(.password, "the user's password is needed") }
+            return .compare(
+                with: other.name.hidingPasswords, vhost: fields[.vhost].filled, takesPasswords: fields[.passwords].isOn
+            ) {
                 context throws(EndpointError) in
                 guard let read = context.otherBrokers else {
                     throw .notBegun("the comparison", reason: "this console cannot reach other brokers")
@@ -210,7 +230,7 @@ extension Form {
         .vhost(state.pageRequest.vhost ?? "").hint("empty for the whole broker")
     }
 
-    private static let passwords = Field.flag("passwords", false)
+    private static let passwords = Field.flag(.passwords, false)
         .hint("whether existing users get the source's passwords")
 }
 

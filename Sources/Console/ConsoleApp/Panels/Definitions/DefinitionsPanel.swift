@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenTerminal
@@ -5,7 +6,7 @@ import WarrenTerminal
 extension PanelID { static let definitions = PanelID(DefinitionsPanel.self) }
 
 /// Exports definitions, and lists the differences to a file or another broker before they are imported.
-struct DefinitionsPanel: Panel {
+struct DefinitionsPanel: ListPanel {
     static let title = PanelTitle(
         name: "definitions", tab: "Definitions", summary: "export, compare and import definitions")
     static let needs: [Precondition] = [.tag(.administrator)]
@@ -13,7 +14,7 @@ struct DefinitionsPanel: Panel {
     static let actions = PanelActions(
         both: [.importDefinitions], list: [.exportDefinitions, .compareWithFile, .compareWithBroker])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "difference", differenceColumns, plural: "differences",
         items: { $0[DefinitionsPanel.self].comparison.map(\.differences).page() },
         ref: { $0.ref },

@@ -9,7 +9,7 @@ extension PanelID {
 }
 
 /// Every problem with its evidence and its remedies, also the muted ones, and what was not checked.
-struct DiagnosisPanel: Panel {
+struct DiagnosisPanel: ListPanel {
     static let title = PanelTitle(
         name: "diagnosis", tab: "Diagnosis", summary: "what is wrong and why, and what was not checked")
     static let actions = PanelActions(both: [.mute] + remedies)
@@ -18,7 +18,7 @@ struct DiagnosisPanel: Panel {
         .closeConnection, .browse, .move, .purgeQueue, .deleteQueue, .bind, .restartNode,
     ]
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "problem", problemColumns, plural: "problems", firstOrder: ListOrder(key: 1),
         emptyHint: "Everything was checked.",
         items: { state in state.monitor.overview.map { _ in Page(whole: ListedProblem.all(state)) } }, ref: \.ref,

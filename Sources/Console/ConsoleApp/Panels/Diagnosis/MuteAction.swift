@@ -1,4 +1,5 @@
 import WarrenDiagnosis
+import WarrenRecording
 import WarrenTerminal
 
 extension Action {

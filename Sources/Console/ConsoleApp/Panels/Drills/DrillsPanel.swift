@@ -6,13 +6,13 @@ import WarrenTerminal
 extension PanelID { static let drills = PanelID(DrillsPanel.self) }
 
 /// Runs the experiments that test a broker's reliability, and shows their reports.
-struct DrillsPanel: Panel {
+struct DrillsPanel: ListPanel, BackgroundPanel {
     static let title = PanelTitle(
         name: "drills", tab: "Drills", summary: "experiments that crash a broker and count what survives")
     static let isPerVhost = false
     static let actions = PanelActions(both: [.runDrill, .runDrillHere], list: [.runAllDrills])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "drill", drillColumns, items: { Sample(value: $0.drills.entries).page() }, ref: { .drill($0.drill) },
         unlisted: { _ in nil },
         rows: { entries, _ in

@@ -1,4 +1,6 @@
 import Foundation
+import WarrenChanges
+import WarrenRecording
 
 /// Keeps the events of all brokers in `events.jsonl`, so that they survive a restart of the console.
 struct EventFile: Sendable {

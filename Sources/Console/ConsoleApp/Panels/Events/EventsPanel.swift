@@ -1,32 +1,20 @@
 import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
+import WarrenRecording
 import WarrenTerminal
 
 extension PanelID { static let events = PanelID(EventsPanel.self) }
 
-/// A change with its time.
-struct LoggedEvent: Hashable, Sendable, Codable {
-    enum Kind: String, Sendable, Codable { case node, leader, alarm, problem, action, console }
-    enum Level: String, Sendable, Codable { case critical, warning, good, plain }
-
-    /// Seconds since 1970.
-    var time: Double
-    var kind: Kind
-    var level: Level
-    var subject: String
-    var text: String
-}
-
 /// Every change with its clock time: nodes, leaders, alarms, problems and the user's own actions.
-struct EventsPanel: Panel {
+struct EventsPanel: ListPanel, BackgroundPanel {
     static let title = PanelTitle(name: "events", tab: "Events", summary: "every change with its time")
     static let isPerVhost = false
     static let maxEvents = 1_000
     /// Of the problems that begin or end at once, only so many are listed one by one.
     private static let maxAtOnce = 20
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "event", eventColumns, firstOrder: ListOrder(key: 0, isDescending: true),
         items: { Sample(value: $0[Self.self].numbered).page() }, ref: \.ref,
         objects: { _ in [] },
@@ -120,14 +108,14 @@ struct EventsPanel: Panel {
             own.add([LoggedEvent(time: state.wallTime, kind: .console, level: .plain, subject: "console", text: text)])
         }
         own.seenAt = monitor.time
-        own.see(monitor.clusterLog)
-        own.see(monitor)
+        own.observe(monitor.clusterLog)
+        own.observe(monitor)
         state[Self.self] = own
         if state.panel == .events, own.dropped + own.events.count > count { state.updateList(of: .events) }
         return []
     }
 
-    private mutating func see(_ recording: ClusterLog) {
+    private mutating func observe(_ recording: ClusterLog) {
         // A later answer may repeat an event with more text.
         let keys = recording.events.map {
             ClusterTimeline.Event(
@@ -144,7 +132,7 @@ struct EventsPanel: Panel {
         if !keys.isEmpty { told = Set(keys) }
     }
 
-    private mutating func see(_ monitor: MonitorState) {
+    private mutating func observe(_ monitor: MonitorState) {
         let (log, now) = (monitor.problems, monitor.wallClock + monitor.time / .seconds(1))
         if partition != monitor.cluster.partition {
             let ended = partition.map {

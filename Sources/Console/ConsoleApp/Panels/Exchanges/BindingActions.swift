@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenTerminal
@@ -93,20 +94,23 @@ extension BindingInfo {
 extension Form {
     /// Binds a queue or an exchange to a given exchange.
     static func bind(from source: ObjectID, at now: Duration) -> Form {
-        Form(
+        typealias Kind = BindingInfo.Destination
+        return Form(
             "Bind to \(source.name)", verb: "Bind",
             fields: [
-                .text("queue").completing(.destinations(in: source.vhost, exchangesIf: 1, is: "exchange")),
-                .choice("kind", ["queue", "exchange"]), .text("key"), .arguments("arguments", known: .bindingArguments),
+                .text(.queue).completing(
+                    .destinations(in: source.vhost, exchangesIf: { $0[.kind].chosen(Kind.self) == .exchange })),
+                .choice(.kind, [Kind.queue, .exchange]), .text(.routingKey),
+                .arguments(.arguments, known: .bindingArguments),
             ], at: now
         ) { fields throws(Problem) in
-            if fields[0].text.isEmpty { throw Problem(0, "enter the destination queue or exchange") }
-            try check(key: fields[2].text, field: 2)
+            if fields[.queue].text.isEmpty { throw Problem(.queue, "enter the destination queue or exchange") }
+            try check(key: fields[.routingKey].text, field: .routingKey)
             return .bind(
                 BindingInfo(
-                    vhost: source.vhost, source: source.name, destination: fields[0].text,
-                    destinationType: fields[1].text == "queue" ? .queue : .exchange, routingKey: fields[2].text,
-                    arguments: try arguments(fields[3].text, field: 3, known: .bindingArguments)))
+                    vhost: source.vhost, source: source.name, destination: fields[.queue].text,
+                    destinationType: fields[.kind].chosen(Kind.self) ?? .queue, routingKey: fields[.routingKey].text,
+                    arguments: try arguments(fields[.arguments].text, field: .arguments, known: .bindingArguments)))
         }
     }
 
@@ -115,16 +119,17 @@ extension Form {
         Form(
             "Bind \(queue.name)", verb: "Bind",
             fields: [
-                .text("exchange").completing(.exchanges(in: queue.vhost)), .text("key"),
-                .arguments("arguments", known: .bindingArguments),
+                .text(.exchange).completing(.exchanges(in: queue.vhost)), .text(.routingKey),
+                .arguments(.arguments, known: .bindingArguments),
             ], at: now
         ) { fields throws(Problem) in
-            if fields[0].text.isEmpty { throw Problem(0, "enter the source exchange") }
-            try check(key: fields[1].text, field: 1)
+            if fields[.exchange].text.isEmpty { throw Problem(.exchange, "enter the source exchange") }
+            try check(key: fields[.routingKey].text, field: .routingKey)
             return .bind(
                 BindingInfo(
-                    vhost: queue.vhost, source: fields[0].text, destination: queue.name, routingKey: fields[1].text,
-                    arguments: try arguments(fields[2].text, field: 2, known: .bindingArguments)))
+                    vhost: queue.vhost, source: fields[.exchange].text, destination: queue.name,
+                    routingKey: fields[.routingKey].text,
+                    arguments: try arguments(fields[.arguments].text, field: .arguments, known: .bindingArguments)))
         }
     }
 }

@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenTerminal
@@ -149,21 +150,21 @@ extension Form {
         Form(
             "Declare an exchange", verb: "Declare",
             fields: [
-                .text("name"), .vhost(vhost), .choice("type", ["direct", "fanout", "topic", "headers"]),
-                .flag("durable", true), .flag("auto-delete", false), .flag("internal", false),
-                .text("alternate").completing(.exchanges()).hint("the exchange that gets what this one cannot route"),
-                .arguments("arguments", known: .exchangeArguments),
+                .text(.name), .vhost(vhost), .choice(.type, ["direct", "fanout", "topic", "headers"]),
+                .flag(.durable, true), .flag(.autoDelete, false), .flag(.isInternal, false),
+                .text(.alternate).completing(.exchanges()).hint("the exchange that gets what this one cannot route"),
+                .arguments(.arguments, known: .exchangeArguments),
             ], at: now
         ) { fields throws(Problem) in
-            try check(name: fields[0].text, field: 0, what: "an exchange")
-            if fields[1].text.isEmpty { throw Problem(1, "a vhost is needed; the default one is \"/\"") }
-            var arguments = try arguments(fields[7].text, field: 7, known: .exchangeArguments)
-            if !fields[6].text.isEmpty { arguments["alternate-exchange"] = .string(fields[6].text) }
+            try check(name: fields[.name].text, field: .name, what: "an exchange")
+            if fields[.vhost].text.isEmpty { throw Problem(.vhost, "a vhost is needed; the default one is \"/\"") }
+            var arguments = try arguments(fields[.arguments].text, field: .arguments, known: .exchangeArguments)
+            if !fields[.alternate].text.isEmpty { arguments["alternate-exchange"] = .string(fields[.alternate].text) }
             return .declareExchange(
-                ObjectID(vhost: fields[1].text, name: fields[0].text),
+                ObjectID(vhost: fields[.vhost].text, name: fields[.name].text),
                 ExchangeSettings(
-                    type: fields[2].text, durable: fields[3].isOn, autoDelete: fields[4].isOn,
-                    internal: fields[5].isOn, arguments: arguments))
+                    type: fields[.type].text, durable: fields[.durable].isOn, autoDelete: fields[.autoDelete].isOn,
+                    internal: fields[.isInternal].isOn, arguments: arguments))
         }
     }
 
@@ -172,23 +173,29 @@ extension Form {
         Form(
             "Publish to \(exchange.name.isEmpty ? "the default exchange" : exchange.name)", verb: "Publish",
             fields: [
-                exchange.name.isEmpty ? .text("key", key).completing(.queues(in: exchange.vhost)) : .text("key", key),
-                .lines("body", earlier: bodies), .flag("persistent", true),
-                .suggestion("content type", "text/plain").completing(.fixed(["application/json", "text/plain"])),
-                .text("headers").hint("name=value pairs with spaces between them"),
+                exchange.name.isEmpty
+                    ? .text(.routingKey, key).completing(.queues(in: exchange.vhost)) : .text(.routingKey, key),
+                .lines(.body, earlier: bodies), .flag(.persistent, true),
+                .suggestion(.contentType, "text/plain").completing(.fixed(["application/json", "text/plain"])),
+                .text(.headers).hint("name=value pairs with spaces between them"),
             ], at: now
         ) { fields throws(Problem) in
-            try check(key: fields[0].text, field: 0)
-            if exchange.name.isEmpty, fields[0].text.isEmpty { throw Problem(0, "enter the queue's name as the key") }
-            if fields[3].text.utf8.count > 255 { throw Problem(3, "a content type has at most 255 bytes") }
-            var properties: [String: JSONValue] = ["delivery_mode": .integer(fields[2].isOn ? 2 : 1)]
-            if !fields[3].text.isEmpty { properties["content_type"] = .string(fields[3].text) }
-            let headers = try arguments(fields[4].text, field: 4)
+            try check(key: fields[.routingKey].text, field: .routingKey)
+            if exchange.name.isEmpty, fields[.routingKey].text.isEmpty {
+                throw Problem(.routingKey, "enter the queue's name as the key")
+            }
+            if fields[.contentType].text.utf8.count > 255 {
+                throw Problem(.contentType, "a content type has at most 255 bytes")
+            }
+            var properties: [String: JSONValue] = ["delivery_mode": .integer(fields[.persistent].isOn ? 2 : 1)]
+            if !fields[.contentType].text.isEmpty { properties["content_type"] = .string(fields[.contentType].text) }
+            let headers = try arguments(fields[.headers].text, field: .headers)
             if !headers.isEmpty { properties["headers"] = .object(headers) }
             return .publish(
                 exchange,
                 OutgoingMessage(
-                    routingKey: fields[0].text, payload: Array(fields[1].text.utf8), properties: properties))
+                    routingKey: fields[.routingKey].text, payload: Array(fields[.body].text.utf8),
+                    properties: properties))
         }
     }
 }

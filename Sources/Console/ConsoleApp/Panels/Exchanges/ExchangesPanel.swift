@@ -6,14 +6,14 @@ import WarrenTerminal
 extension PanelID { static let exchanges = PanelID(ExchangesPanel.self) }
 
 /// Every exchange, and the tree of their bindings.
-struct ExchangesPanel: Panel {
+struct ExchangesPanel: ListPanel {
     static let title = PanelTitle(name: "exchanges", tab: "Exchanges", key: "3", summary: "every exchange")
     static let polls: Set<Resource> = [.list(.exchanges)]
     static let hides = HiddenObjects.otherVhosts
     static let actions = PanelActions(
         both: [.tree, .tail, .deleteExchange, .bind, .publish], list: [.declareExchange], detail: [.unbind])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "exchange", ExchangeRows.columns, items: { $0.monitor.exchanges }, ref: { .exchange($0.id) },
         unlisted: { .exchange($0) },
         rows: { exchanges, state in exchanges.map { ExchangeRows.row($0, showsVhost: state.monitor.showsVhost) } })
@@ -48,20 +48,6 @@ struct ExchangesPanel: Panel {
                     TimeChart.Series("To queues", .deliver, points, at: \.time, \.outgoing),
                 ])
         ]
-    }
-}
-
-extension PolledList<Page<ExchangeInfo>> {
-    static let exchanges = Self(
-        "exchanges", rowCount: \.items.count, readings: { $0.isWhole ? [.exchanges($0.items)] : [] },
-        fetch: { endpoint, vhost throws(EndpointError) in try await endpoint.exchanges(ListRequest(vhost: vhost)) },
-        receive: { page, _, history, now in history.record(exchanges: page.items, at: now) })
-}
-
-extension MonitorState {
-    var exchanges: Sample<Page<ExchangeInfo>> {
-        get { self[.exchanges] }
-        set { self[.exchanges] = newValue }
     }
 }
 

@@ -107,7 +107,7 @@ enum ClusterStrip {
         }
         var row = 0
         for (text, role) in texts where row < canvas.size.rows {
-            let words = RowWords(text: state.nodeNames.fit(text, 0), role: role)
+            let words = RowDescription(text: state.nodeNames.fit(text, 0), role: role)
             words.draw(in: Rect(canvas.size).below(row), &canvas)
             row += words.lines(width: canvas.size.columns, limit: canvas.size.rows).count
         }

@@ -1,6 +1,7 @@
 import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
+import WarrenRecording
 import WarrenTerminal
 
 /// Injecting faults into a cluster, and watching it.
@@ -29,8 +30,8 @@ extension ConsoleState {
     /// The node for a fault: the selected one, or on the Failover panel the one that the loss hit.
     var faultTarget: String? {
         if let node = target(as: { .node($0.name) }) { return node.name }
-        let loss = failover.frozen?.loss ?? monitor.clusterLog.losses.last
-        guard let name = loss?.cause.node, panel == .failover else { return nil }
+        let incident = failover.frozen?.incident ?? monitor.clusterLog.incidents.last
+        guard let name = incident?.cause.node, panel == .failover else { return nil }
         // If the lost node is up again, suggest the leader of the selected queue instead; the menu offers the others.
         return monitor.cluster.nodes.contains { $0.name == name && !$0.isServing } ? name : leaderInFocus ?? name
     }
@@ -73,7 +74,7 @@ extension ConsoleState {
 
     /// Announces a loss in a status message, unless the Failover panel is open.
     mutating func followLoss() {
-        let newest = monitor.clusterLog.losses.last
+        let newest = monitor.clusterLog.incidents.last
         guard let announced = failover.announcedLoss else {
             if !monitor.clusterLog.isEmpty { failover.announcedLoss = newest?.at ?? -.infinity }
             return
@@ -96,8 +97,8 @@ extension ConsoleState {
     }
 
     /// The text for a loss: the queues that it hit, or else the node.
-    private func words(of loss: Loss) -> String {
-        let hit = monitor.clusterLog.events.filter { $0.at >= loss.at && $0.queue != nil }
+    private func words(of incident: Incident) -> String {
+        let hit = monitor.clusterLog.events.filter { $0.at >= incident.at && $0.queue != nil }
         func names(_ kind: ClusterTimeline.Event.Kind) -> (text: String, count: Int)? {
             var names: [String] = []
             for event in hit where event.kind == kind && !names.contains(event.subject) { names.append(event.subject) }
@@ -109,10 +110,10 @@ extension ConsoleState {
             return "\(lost.text) lost \(lost.count == 1 ? "its leader" : "their leaders")"
         }
         if let gone = names(.unavailable) {
-            return "\(gone.text) \(gone.count == 1 ? "is" : "are") down with \(loss.cause.node)"
+            return "\(gone.text) \(gone.count == 1 ? "is" : "are") down with \(incident.cause.node)"
         }
-        let state = monitor.clusterLog.nodes.first { $0.name == loss.cause.node }?.state
-        return "\(loss.cause.subject) \(loss.verb(state))"
+        let state = monitor.clusterLog.nodes.first { $0.name == incident.cause.node }?.state
+        return "\(incident.cause.subject) \(incident.verb(state))"
     }
 
     /// "by you" or "on purpose" for an event that a fault caused; nil for any other event.
@@ -165,8 +166,8 @@ extension ConsoleState {
         guard !events.isEmpty else { return [] }
         let event = events[failover.place(in: events)].event
         let recording = failover.recording(monitor)
-        if let loss = recording.losses.first(where: { $0.cause == event }) {
-            failover.show(loss, monitor)
+        if let incident = recording.incidents.first(where: { $0.cause == event }) {
+            failover.show(incident, monitor)
             status = .note("Showing this failure. \(keyName(of: .pause)) live")
             return []
         }

@@ -1,12 +1,13 @@
 import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
+import WarrenRecording
 import WarrenTerminal
 
 extension PanelID { static let failover = PanelID(FailoverPanel.self) }
 
 /// The failover timeline of the cluster.
-struct FailoverPanel: Panel {
+struct FailoverPanel: BackgroundPanel {
     static let title = PanelTitle(
         name: "failover", tab: "Failover", key: "7", summary: "what happens when a node fails")
     static let polls: Set<Resource> = [.faults, .timeline, .leadership]
@@ -66,7 +67,7 @@ struct FailoverPanel: Panel {
         /// The recording at the time of freezing, continued since then.
         var recording: ClusterLog
         /// The loss that it shows; nil for the last seconds before it froze.
-        var loss: Loss?
+        var incident: Incident?
         /// How far the window was moved, milliseconds; negative if earlier.
         var shift = 0.0
         /// Whether it froze automatically, after it had shown the whole loss: then it follows a repair, and a new loss
@@ -109,8 +110,8 @@ struct FailoverPanel: Panel {
     func recording(_ monitor: MonitorState) -> ClusterLog { frozen?.recording ?? monitor.clusterLog }
 
     /// The loss that is drawn unless a timeline is held; nil for live data.
-    private func dueLoss(_ recording: ClusterLog) -> Loss? {
-        recording.losses.last.flatMap { $0.at == seenLoss || hasExpired ? nil : $0 }
+    private func dueLoss(_ recording: ClusterLog) -> Incident? {
+        recording.incidents.last.flatMap { $0.at == seenLoss || hasExpired ? nil : $0 }
     }
 
     /// The time until live data returns by itself; nil if the user has chosen what is shown.
@@ -123,19 +124,19 @@ struct FailoverPanel: Panel {
     func timeline(_ monitor: MonitorState, width: Int) -> FailoverTimeline {
         let recording = recording(monitor)
         return FailoverTimeline(
-            recording, width: width, loss: frozen?.loss,
-            isLive: frozen.map { $0.loss == nil } ?? (dueLoss(recording) == nil),
+            recording, width: width, incident: frozen?.incident,
+            isLive: frozen.map { $0.incident == nil } ?? (dueLoss(recording) == nil),
             focus: selection, shift: frozen?.shift ?? 0, showsRepair: frozen?.showsRepair ?? true)
     }
 
     /// The watched queues, those that were down first; then the others.
     func rows(_ monitor: MonitorState) -> [Row] {
         let recording = recording(monitor)
-        let loss = frozen?.loss ?? recording.losses.last
-        let down = Set(recording.queues.filter { recording.wasDown($0, after: loss) }.map(\.id))
+        let incident = frozen?.incident ?? recording.incidents.last
+        let down = Set(recording.queues.filter { recording.wasDown($0, after: incident) }.map(\.id))
         let queues =
             recording.queues.filter { down.contains($0.id) } + recording.queues.filter { !down.contains($0.id) }
-        let recorded = queues.map { Row(id: $0.id, type: $0.type, isWatched: monitor.watched.contains($0.id)) }
+        let recorded = queues.map { Row(id: $0.id, type: $0.type.rawValue, isWatched: monitor.watched.contains($0.id)) }
         let listed = monitor.queues.value?.items ?? []
         func type(_ id: QueueID) -> String { listed.first { $0.id == id }?.failoverType ?? "" }
         let coming = monitor.watched.filter { id in !recorded.contains { $0.id == id } }
@@ -157,22 +158,24 @@ struct FailoverPanel: Panel {
         frozen?.recording.follow(recording)
         // The clock went back: this is another cluster, or it restarted. The frozen timeline does not belong to it.
         if recording.now < (frozen?.recording.now ?? 0) { frozen = nil }
-        guard let newest = recording.losses.last else { return }
+        guard let newest = recording.incidents.last else { return }
         let change = recording.repair(after: newest)?.upperBound ?? newest.at
         if rest?.change != change {
             hasExpired = false
             // The held recording may end before a late repair.
-            if frozen?.isAutomatic == true, frozen?.loss?.at != newest.at || change - newest.at > Loss.repairSpan {
+            if frozen?.isAutomatic == true,
+                frozen?.incident?.at != newest.at || change - newest.at > Incident.repairSpan
+            {
                 frozen = nil
             }
         }
         if rest?.change != change || !isAtRest { rest = (change, now) }
         if timeUntilLive(at: now) == .zero { (frozen, hasExpired) = (nil, true) }
-        guard frozen == nil, let loss = dueLoss(recording) else { return }
+        guard frozen == nil, let incident = dueLoss(recording) else { return }
         let timeline = self.timeline(monitor, width: width)
         guard recording.now >= timeline.window.end else { return }
-        if timeline.hasRecovered || recording.now - loss.at > FailoverWindow.after {
-            frozen = Frozen(recording: recording, loss: loss, isAutomatic: true)
+        if timeline.hasRecovered || recording.now - incident.at > FailoverWindow.after {
+            frozen = Frozen(recording: recording, incident: incident, isAutomatic: true)
         }
     }
 
@@ -180,7 +183,7 @@ struct FailoverPanel: Panel {
     mutating func lookBack(_ monitor: MonitorState) {
         let recording = monitor.clusterLog
         (frozen, rest) = (nil, nil)
-        hasExpired = recording.losses.last.map { recording.now - $0.at > 55_000 } == true
+        hasExpired = recording.incidents.last.map { recording.now - $0.at > 55_000 } == true
     }
 
     // MARK: Time
@@ -188,7 +191,7 @@ struct FailoverPanel: Panel {
     /// Freezes the timeline, or returns to the live view; returns whether it is frozen now.
     mutating func toggleFrozen(_ monitor: MonitorState) -> Bool {
         guard frozen == nil, dueLoss(monitor.clusterLog) == nil else {
-            seenLoss = monitor.clusterLog.losses.last?.at
+            seenLoss = monitor.clusterLog.incidents.last?.at
             frozen = nil
             return false
         }
@@ -197,7 +200,7 @@ struct FailoverPanel: Panel {
     }
 
     private mutating func freeze(_ monitor: MonitorState) {
-        frozen = Frozen(recording: monitor.clusterLog, loss: dueLoss(monitor.clusterLog), isAutomatic: false)
+        frozen = Frozen(recording: monitor.clusterLog, incident: dueLoss(monitor.clusterLog), isAutomatic: false)
     }
 
     /// Moves the window by half its width, earlier or later; returns whether there is anything to show.
@@ -224,8 +227,8 @@ struct FailoverPanel: Panel {
     private static let reach = Double(ClusterTimeline.secondsMax) * 1_000
 
     /// Shows a loss.
-    mutating func show(_ loss: Loss, _ monitor: MonitorState) {
-        frozen = Frozen(recording: recording(monitor), loss: loss, isAutomatic: false, showsRepair: false)
+    mutating func show(_ incident: Incident, _ monitor: MonitorState) {
+        frozen = Frozen(recording: recording(monitor), incident: incident, isAutomatic: false, showsRepair: false)
     }
 
     // MARK: Moving
@@ -282,5 +285,5 @@ struct FailoverPanel: Panel {
 
 extension QueueInfo {
     /// What the Failover panel calls its type.
-    var failoverType: String { self.mirrors?.isEmpty == false ? "mirrored" : self.type ?? "" }
+    var failoverType: String { shownType?.rawValue ?? "" }
 }

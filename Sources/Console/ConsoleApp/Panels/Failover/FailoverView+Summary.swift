@@ -44,7 +44,7 @@ extension FailoverView {
         let isBack = !down.isEmpty && down.allSatisfy { $0.leader != nil }
         let waited = others.filter { $0.outage.gap != nil || $0.leaderlessTime != nil }
         let isMeasured = !others.contains { $0.outage == .notMeasured }
-        let none = timeline.loss == nil ? Figures.notProvided : isMeasured ? "none" : "not measured"
+        let none = timeline.incident == nil ? Figures.notProvided : isMeasured ? "none" : "not measured"
         return [
             figure(isBack ? "was down" : "down", down, .critical, else: "none"),
             figure("waited", waited, .warning, else: none),

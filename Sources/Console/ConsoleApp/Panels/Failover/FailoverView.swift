@@ -1,6 +1,7 @@
 import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
+import WarrenRecording
 import WarrenTerminal
 
 /// Draws the timeline of a loss, to the hundredth of a second: leaders, confirms, events, and what is still safe.
@@ -99,7 +100,7 @@ enum FailoverView {
         let isBoxed = layout.timelineBox != nil
         let width = canvas.size.columns - (isBoxed ? 5 : 2)
         var pieces = [headline(timeline, state, width: width)]
-        if timeline.loss != nil, layout.summary == nil {
+        if timeline.incident != nil, layout.summary == nil {
             pieces += counts(timeline).map { ("\($0.label) \($0.value)", $0.role) }
         }
         // The number of lost messages always stays. The other numbers are removed first, then the headline is cut.
@@ -114,24 +115,24 @@ enum FailoverView {
     private static func headline(
         _ timeline: FailoverTimeline, _ state: ConsoleState, width: Int
     ) -> (text: String, role: ThemeRole) {
-        guard let loss = timeline.loss else {
+        guard let incident = timeline.incident else {
             let problem = state.problem ?? state.monitor.timeline.error?.message ?? earlierFailure(state)
             return problem.map { ($0, .critical) } ?? (idleText(state), .title)
         }
-        let node = loss.cause.kind == .leaderLost ? loss.cause.subject : loss.cause.node
+        let node = incident.cause.kind == .leaderLost ? incident.cause.subject : incident.cause.node
         let now = state.monitor.clusterLog.nodes.first { $0.name == node }?.state
-        let clock = FailoverWords.clock(of: loss, timeline, offset: state.settings.utcOffset)
-        let person = state.injector(of: loss.cause).map { " " + $0 } ?? ""
+        let clock = FailoverWords.clock(of: incident, timeline, offset: state.settings.utcOffset)
+        let person = state.injector(of: incident.cause).map { " " + $0 } ?? ""
         let room = max(8, width - 56)
         let name = TextWidth.cutMiddle(state.nodeNames.fit(node, room), room)
         let back = state.failover.recording(state.monitor).events.first {
-            $0.at > loss.at && $0.node == node && ($0.kind == .nodeServing || $0.kind == .healed)
+            $0.at > incident.at && $0.node == node && ($0.kind == .nodeServing || $0.kind == .healed)
         }
         // A poll sees the return later than it happened.
         let end = back.map {
-            ", back \($0.notBefore == nil ? "after" : "within") \(FailoverWords.span($0.at - loss.earliest))"
+            ", back \($0.notBefore == nil ? "after" : "within") \(FailoverWords.span($0.at - incident.earliest))"
         }
-        return ("\(name) \(loss.verb(now)) \(clock)\(person)\(end ?? "")", .title)
+        return ("\(name) \(incident.verb(now)) \(clock)\(person)\(end ?? "")", .title)
     }
 
     /// Names the first node, link or queue that is in trouble although no failure was seen.
@@ -194,7 +195,7 @@ enum FailoverView {
         let apart = 10.0 * window.cell
         let steps = [100.0, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000]
         let step = steps.first { $0 >= apart } ?? apart
-        let origin = timeline.isLive ? "now" : window.origin > timeline.loss?.at ?? .infinity ? "repair" : "0"
+        let origin = timeline.isLive ? "now" : window.origin > timeline.incident?.at ?? .infinity ? "repair" : "0"
         var end = 0
         var tick = (((window.start - window.origin) / step).rounded(.up)) * step
         while tick <= window.end - window.origin {

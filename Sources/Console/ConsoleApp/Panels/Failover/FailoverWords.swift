@@ -39,10 +39,10 @@ enum FailoverWords {
     }
 
     /// The time of a loss: "11:02:14.000", or "between 11:02:12 and 11:02:14" if it is not known better.
-    static func clock(of loss: Loss, _ timeline: FailoverTimeline, offset: Duration) -> String {
-        guard loss.earliest < loss.at else { return clock(timeline.wallClock, offset: offset) }
+    static func clock(of incident: Incident, _ timeline: FailoverTimeline, offset: Duration) -> String {
+        guard incident.earliest < incident.at else { return clock(timeline.wallClock, offset: offset) }
         // Whole seconds: the first rounded down, the last up.
-        let first = (timeline.wallClock - (loss.at - loss.earliest) / 1_000).rounded(.down)
+        let first = (timeline.wallClock - (incident.at - incident.earliest) / 1_000).rounded(.down)
         let last = timeline.wallClock.rounded(.up)
         return "between \(clock(first, offset: offset).prefix(8)) and \(clock(last, offset: offset).prefix(8))"
     }

@@ -5,7 +5,7 @@ import WarrenTerminal
 extension PanelID { static let deprecatedFeatures = PanelID(DeprecatedFeaturesPanel.self) }
 
 /// The features that RabbitMQ will remove or has removed, and who uses them, in all vhosts.
-struct DeprecatedFeaturesPanel: Panel {
+struct DeprecatedFeaturesPanel: ListPanel {
     static let title = PanelTitle(
         name: "deprecated-features", tab: "Deprecated", summary: "what RabbitMQ drops, and who still uses it")
     static let needs: [Precondition] = [.feature { $0.noDeprecations }]
@@ -13,7 +13,7 @@ struct DeprecatedFeaturesPanel: Panel {
     static let hides = HiddenObjects.otherVhosts
     static let isPerVhost = false
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "deprecated feature", DeprecationRows.columns, items: { $0.monitor[.deprecatedFeatures].page() },
         ref: { $0.ref },
         unlisted: { ObjectRef(.deprecatedFeatures, ObjectID(vhost: "", name: $0.name)) },

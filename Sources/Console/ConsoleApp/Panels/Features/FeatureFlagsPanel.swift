@@ -5,7 +5,7 @@ import WarrenTerminal
 extension PanelID { static let featureFlags = PanelID(FeatureFlagsPanel.self) }
 
 /// RabbitMQ's feature flags.
-struct FeatureFlagsPanel: Panel {
+struct FeatureFlagsPanel: ListPanel {
     static let title = PanelTitle(
         name: "feature-flags", tab: "Flags", summary: "every feature flag; enable them before an upgrade")
     static let needs: [Precondition] = [.featureFlags]
@@ -13,7 +13,7 @@ struct FeatureFlagsPanel: Panel {
     static let isPerVhost = false
     static let actions = PanelActions(both: [.enableFlag])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "feature flag", FeatureFlagRows.columns, items: { $0.monitor[.featureFlags].page() }, ref: { $0.ref },
         unlisted: { ObjectRef(.featureFlags, ObjectID(vhost: "", name: $0.name)) },
         totals: { rows in

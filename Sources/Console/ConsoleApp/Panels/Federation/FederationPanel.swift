@@ -5,7 +5,7 @@ import WarrenTerminal
 extension PanelID { static let federationLinks = PanelID(FederationPanel.self) }
 
 /// Every link from an upstream to a federated exchange or queue.
-struct FederationPanel: Panel {
+struct FederationPanel: ListPanel {
     static let title = PanelTitle(
         name: "federation-links", tab: "Federation", summary: "every federation link with its state")
     static let needs: [Precondition] = [.forwarding, .seesLinks]
@@ -13,7 +13,7 @@ struct FederationPanel: Panel {
     static let hides = HiddenObjects.otherVhosts
     static let actions = PanelActions(both: [.restartLink])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "federation link", FederationRows.columns,
         emptyHint:
             "A link needs a parameter federation-upstream, and a policy that names it for an exchange or a queue.",

@@ -201,14 +201,14 @@ extension Form {
         -> Form
     {
         let most = HoldStatus.maxMessages
-        let limit = Field.suggestion("at most", "\(hasConsumers ? 100 : most)")
+        let limit = Field.suggestion(.maxCount, "\(hasConsumers ? 100 : most)")
             .hint("Up to \(Figures.exact(most)) messages, and \(HoldStatus.maxBytes >> 20) MiB.")
         return Form(
             "Look at the messages of \(queue.name)", verb: "Read", fields: [limit] + safetyField(copies), at: now
         ) {
             fields throws(Problem) in
-            guard let count = Int(fields[0].text), (1...most).contains(count) else {
-                throw Problem(0, "enter a count from 1 to \(Figures.exact(most))")
+            guard let count = Int(fields[.maxCount].text), (1...most).contains(count) else {
+                throw Problem(.maxCount, "enter a count from 1 to \(Figures.exact(most))")
             }
             return .browse(.look(at: queue, count: count, safetyCopies: safetyCopies(copies, fields)), ticket)
                 .withPreview

@@ -1,6 +1,7 @@
 import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenMonitor
+import WarrenRecording
 import WarrenTerminal
 
 /// Beginning, following and ending the reading of a queue, a tail or a stream.

@@ -128,20 +128,20 @@ extension MessageFeed {
     }
 
     /// What the state means, and which key goes on.
-    func words(key: (Action) -> String) -> RowWords {
+    func words(key: (Action) -> String) -> RowDescription {
         let again =
             isQueue
             ? "\(key(.readAgain)) reads them again."
             : "\(key(.readAgain)) \(isTail ? "starts a new tail" : "reads on"), \(key(.changeReading)) changes it."
         switch (phase, order) {
-        case (.beginning, _): return RowWords(text: "Connecting over AMQP …", role: .dim)
+        case (.beginning, _): return RowDescription(text: "Connecting over AMQP …", role: .dim)
         case (.failed(let reason), _):
-            return RowWords(text: "\(reason.capitalizedFirst).", more: again, role: .critical)
+            return RowDescription(text: "\(reason.capitalizedFirst).", more: again, role: .critical)
         case (.stopped, .queue):
             guard let withoutAMQP else {
-                return RowWords(text: "The messages are back in their queue. \(again)", role: .dim)
+                return RowDescription(text: "The messages are back in their queue. \(again)", role: .dim)
             }
-            return RowWords(
+            return RowDescription(
                 text: "Read through management, and put back: headers may differ.", more: "Over AMQP: \(withoutAMQP).",
                 role: .warning)
         case (.running, .queue) where log.received == 0 && hold?.isReading == false:
@@ -149,34 +149,36 @@ extension MessageFeed {
                 hold?.waiting == 0
                 ? "The queue has no ready message."
                 : "The queue gives no message: another consumer may have it to itself."
-            return RowWords(text: text, role: .warning)
+            return RowDescription(text: text, role: .warning)
         case (.running, .queue):
-            return RowWords(text: "No consumer gets them until \(key(.back)), or two idle minutes.", role: .dim)
+            return RowDescription(text: "No consumer gets them until \(key(.back)), or two idle minutes.", role: .dim)
         case (.stopped, _):
-            return RowWords(text: "Stopped\(isTail ? "; the temporary queue is deleted" : ""). \(again)", role: .dim)
+            return RowDescription(
+                text: "Stopped\(isTail ? "; the temporary queue is deleted" : ""). \(again)", role: .dim)
         case (.running, _) where !log.hasRoom:
             let text = isTail ? "Paused: the broker drops new copies meanwhile." : "More is read as you move down."
-            return RowWords(text: "\(text) \(key(.last)) follows the newest.", role: isTail ? .warning : .dim)
+            return RowDescription(text: "\(text) \(key(.last)) follows the newest.", role: isTail ? .warning : .dim)
         case (.running, .stream):
             let text = log.received == 0 ? "No message at or after this start yet." : "New messages appear at the end."
-            return RowWords(text: "\(text) Reading takes nothing out of a stream.", role: .dim)
+            return RowDescription(text: "\(text) Reading takes nothing out of a stream.", role: .dim)
         case (.running, .tail(let order)): return words(order, changeKey: key(.changeReading))
         }
     }
 
-    private func words(_ order: TailOrder, changeKey: String) -> RowWords {
+    private func words(_ order: TailOrder, changeKey: String) -> RowDescription {
         if order.takesUnroutable {
             let text = "Unroutable messages count as routed while this tail runs: publishers do not get them back."
-            return RowWords(text: text, role: .warning)
+            return RowDescription(text: text, role: .warning)
         }
         let (count, leftOut) = (tail?.plan.bindings.count ?? 0, tail?.plan.leftOut ?? 0)
         let onward = leftOut == 0 ? nil : "Messages that go only to other exchanges are not shown."
         guard count > 0 else {
             let cause = "No queue is bound\(order.key.isEmpty ? "" : " with this key"), so nothing is copied."
-            return RowWords(text: "\(cause) \(changeKey) can add unroutable messages.", more: onward, role: .warning)
+            return RowDescription(
+                text: "\(cause) \(changeKey) can add unroutable messages.", more: onward, role: .warning)
         }
         let bindings = count == 1 ? "1 binding" : "\(Figures.exact(count)) bindings"
-        return RowWords(
+        return RowDescription(
             text: "Copies of the messages that reach a queue (\(bindings)). \(onward ?? "Routing is unchanged.")",
             role: leftOut == 0 ? .dim : .warning)
     }

@@ -6,7 +6,7 @@ import WarrenTerminal
 extension PanelID { static let messages = PanelID(MessagesPanel.self) }
 
 /// The one browser for the messages of a queue, a tail and a stream.
-struct MessagesPanel: Panel {
+struct MessagesPanel: BackgroundPanel {
     static let title = PanelTitle(
         name: "messages", tab: "Messages", summary: "the messages of a queue, a stream or a tail")
     static let polls: Set<Resource> = [.list(.exchanges)]
@@ -126,7 +126,7 @@ extension Precondition {
 
     /// A tail declares a queue and bindings, and a queue's messages are delivered; reading a stream changes nothing.
     fileprivate static let gateForReading = Precondition { state in
-        if case .stream? = state.feed?.order { nil } else { state.gate.refusal(at: state.now) }
+        if case .stream? = state.feed?.order { nil } else { state.writeGuard.refusal(at: state.now) }
     }
 
     fileprivate static let tailable = Precondition { state in

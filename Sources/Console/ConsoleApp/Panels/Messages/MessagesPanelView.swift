@@ -60,9 +60,9 @@ enum MessagesPanelView {
             let text =
                 "Nothing is read. Select a queue (\(state.keyName(of: .show(.queues)))), a stream or an exchange "
                 + "(\(state.keyName(of: .show(.exchanges)))) and press \(state.keyName(of: .browse))."
-            let words = RowWords(text: text, role: .dim)
+            let words = RowDescription(text: text, role: .dim)
             let needed = 2 + words.lines(width: whole.columns - 4, limit: whole.rows).count
-            let box = Surroundings.fill(whole, under: needed, state, &canvas) { surroundings(state.monitor) }
+            let box = RelatedObjects.fill(whole, under: needed, state, &canvas) { relatedObjects(state.monitor) }
             TitledBox("messages", isFocused: true).drawBorder(in: box, &canvas)
             return words.draw(in: TitledBox.inside(box), &canvas)
         }
@@ -82,8 +82,8 @@ enum MessagesPanelView {
         // Half of the rows stay with the message, so that the boxes under it do not move with each message.
         let needed = max(2 + (feed.page?.lines.count ?? 0), whole.rows / 2)
         let id = feed.order.target
-        let area = Surroundings.fill(preview, under: needed, state, &canvas) {
-            Surroundings(
+        let area = RelatedObjects.fill(preview, under: needed, state, &canvas) {
+            RelatedObjects(
                 charts: feed.isTail
                     ? ExchangesPanel.charts(.exchange(id), state.monitor) : QueueCharts.all(.queue(id), state.monitor))
         }
@@ -93,13 +93,13 @@ enum MessagesPanelView {
     }
 
     /// The exchanges that have something to tail, the busiest first.
-    private static func surroundings(_ monitor: MonitorState) -> Surroundings {
+    private static func relatedObjects(_ monitor: MonitorState) -> RelatedObjects {
         let used = (monitor.exchanges.value?.items ?? []).filter {
             $0.publishIn != nil && TailPlan.refusal(of: $0) == nil
         }
         .sorted { ($0.publishIn?.value ?? 0) > ($1.publishIn?.value ?? 0) }
-        return Surroundings(
-            lists: used.isEmpty ? [] : [Surroundings.List("Exchanges to tail", used, ExchangeRows.columns)])
+        return RelatedObjects(
+            lists: used.isEmpty ? [] : [RelatedObjects.List("Exchanges to tail", used, ExchangeRows.columns)])
     }
 
     private static func name(of feed: MessageFeed, _ state: ConsoleState) -> String {

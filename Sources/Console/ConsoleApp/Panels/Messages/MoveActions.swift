@@ -1,4 +1,5 @@
 import Foundation
+import WarrenChanges
 import WarrenDiagnosis
 import WarrenManagementModel
 package import WarrenMessagesModel

@@ -51,7 +51,8 @@ struct QueueCopy: Hashable, Sendable {
     private func mutation(inPlaceOf plain: Mutation, perform: @escaping Mutation.Work) -> Mutation {
         let move = Mutation.move(order)
         return Mutation(
-            words: plain.words, target: queue, logged: plain.logged.merging(move.logged) { $1 }, request: order,
+            words: plain.words, target: queue, kind: plain.kind, logged: plain.logged.merging(move.logged) { $1 },
+            request: order,
             refusal: move.refusal, willStart: move.willStart,
             perform: { context throws(EndpointError) in
                 FileManager.default.createPrivateDirectory(directory)
@@ -98,7 +99,7 @@ struct QueueCopy: Hashable, Sendable {
                     sentences: $0.sentences.prefix(1) + Self.restoreSentences, steps: $0.steps + [restore],
                     refusal: $0.refusal)
             }
-            let last = found.type == "quorum" ? " A message that is published in the last moment is lost." : ""
+            let last = found.type == .quorum ? " A message that is published in the last moment is lost." : ""
             var radius = try await radius(
                 found, at: endpoint, undo: undo,
                 "The queue is deleted only if it is then empty, unacked included, and has no consumer." + last)
@@ -124,7 +125,7 @@ struct QueueCopy: Hashable, Sendable {
         if tally.consumers > 0 { return used }
         while true {
             let found = try await endpoint.listedQueue(queue, withStatistics: false)
-            let isClassic = found.type == nil || found.type == "classic"
+            let isClassic = found.type == nil || found.type == .classic
             emptySince = found.messages == 0 ? emptySince ?? .now : nil
             // The counts of a quorum queue are statistics: a zero may be from before the last messages came.
             if let emptySince, isClassic || .now - emptySince >= lag {
@@ -274,7 +275,7 @@ struct ListCopies: Request {
                 title: lines[place].1, verb: "run", key: "U",
                 choices: [(" ", "restore to its queue"), (" ", "remove the file")], cursor: 0
             ) { choice, state in
-                if let refusal = state.gate.refusal(at: state.now) {
+                if let refusal = state.writeGuard.refusal(at: state.now) {
                     return state.refuse("\(choice == 0 ? "restore" : "remove"): \(refusal)")
                 }
                 return choice == 0 ? restore(found[place], &state) : state.confirm(removal(of: found[place]))

@@ -7,42 +7,43 @@ extension Form {
     static func tail(_ order: TailOrder, at now: Duration) -> Form {
         let rates = "\(TailOrder.rates.lowerBound) to \(TailOrder.rates.upperBound)"
         let fields: [Field] = [
-            .text("key", order.key).hint(
+            .text(.routingKey, order.key).hint(
                 "Empty: all messages that reach a queue. Or a routing key; on a topic exchange a pattern, with * for "
                     + "one word and # for any number. A temporary queue gets copies; consumers lose nothing."),
-            .suggestion("per second", "\(order.rate)").hint("At most this many, \(rates). The others are skipped."),
-            .flag("unroutable", order.takesUnroutable).hint(
+            .suggestion(.rate, "\(order.rate)").hint("At most this many, \(rates). The others are skipped."),
+            .flag(.unroutable, order.takesUnroutable).hint(
                 "Also show messages that reach no queue. This changes routing: publishers no longer get them back."),
         ]
         return .leading("Tail \(order.exchange.name)", verb: "Tail", fields: fields, at: now) {
             fields throws(Problem) in
-            try check(key: fields[0].text, field: 0)
-            guard let rate = Int(fields[1].text), TailOrder.rates.contains(rate) else {
-                throw Problem(1, "the limit is a number from \(rates)")
+            try check(key: fields[.routingKey].text, field: .routingKey)
+            guard let rate = Int(fields[.rate].text), TailOrder.rates.contains(rate) else {
+                throw Problem(.rate, "the limit is a number from \(rates)")
             }
             let order = TailOrder(
-                exchange: order.exchange, key: fields[0].text, takesUnroutable: fields[2].isOn, rate: rate)
+                exchange: order.exchange, key: fields[.routingKey].text, takesUnroutable: fields[.unroutable].isOn,
+                rate: rate)
             return { $0.tail(order) }
         }.overAMQP
     }
 
     /// Asks where to begin to read a stream.
     static func read(_ stream: QueueID, utcOffset: Duration, at now: Duration) -> Form {
-        let from = Field.suggestion("from", "first").completing(.fixed(["first", "last", "next"]))
+        let from = Field.suggestion(.start, "first").completing(.fixed(["first", "last", "next"]))
             .hint("\(StreamStart.forms.capitalizedFirst). Reading takes nothing out of the stream.")
         return .leading("Read the stream \(stream.name)", verb: "Read", fields: [from], at: now) {
             fields throws(Problem) in
-            guard let start = StreamStart(fields[0].text, utcOffset: utcOffset) else {
-                throw Problem(0, "write \(StreamStart.forms)")
+            guard let start = StreamStart(fields[.start].text, utcOffset: utcOffset) else {
+                throw Problem(.start, "write \(StreamStart.forms)")
             }
             return { $0.read(stream, from: start) }
         }.overAMQP
     }
 
     static func filterMessages(_ filter: MessageSelection, at now: Duration) -> Form {
-        let words = Field.text("show", filter.text).hint(MessageSelection.hint + " Empty shows all.")
+        let words = Field.text(.filter, filter.text).hint(MessageSelection.hint + " Empty shows all.")
         return .leading("Filter the messages", verb: "Filter", fields: [words], at: now) { fields throws(Problem) in
-            let filter = try selection(fields[0].text, field: 0)
+            let filter = try selection(fields[.filter].text, field: .filter)
             return { $0.filterMessages(filter) }
         }
     }

@@ -99,7 +99,7 @@ struct ClusterSnapshot: Hashable, Sendable {
 
     /// How many quorum queues each node leads, and what rebalancing the leaders does.
     func leaderSentences(age: String) -> [String] {
-        let leaders = queues.filter { $0.type == "quorum" }.compactMap(\.leader)
+        let leaders = queues.filter { $0.type == .quorum }.compactMap(\.leader)
         let counts = nodes.filter(\.isServing).map { node in "\(node.name) \(leaders.count { $0 == node.name })" }
         return [
             "Leaders of quorum queues: " + counts.joined(separator: ", ") + ".",

@@ -52,7 +52,7 @@ struct NodeContext: Hashable, Sendable {
     }
 
     /// The state of a node; nil if it is unknown.
-    func state(of node: NodeInfo) -> ClusterNode.State? {
+    func state(of node: NodeInfo) -> NodeState? {
         nodes[node.name]?.state ?? node.running.map { _ in node.state }
     }
 

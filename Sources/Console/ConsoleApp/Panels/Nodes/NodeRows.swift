@@ -9,7 +9,7 @@ struct ListedNode: Sendable {
     let context: NodeContext
     var stop: StopAnswer?
 
-    fileprivate var state: ClusterNode.State? { context.state(of: info) }
+    fileprivate var state: NodeState? { context.state(of: info) }
     fileprivate var roles: NodeContext.Roles? { context.roles(of: info.name) }
     fileprivate var faultyLinks: [String]? { context.faultyLinks(of: info.name) }
 
@@ -165,7 +165,7 @@ enum NodeWords {
     }
 }
 
-extension ClusterNode.State {
+extension NodeState {
     /// Its colour. A planned absence is no failure, but the cluster can bear one failure less meanwhile.
     var role: ThemeRole {
         switch self {

@@ -6,13 +6,13 @@ import WarrenTerminal
 extension PanelID { static let nodes = PanelID(NodesPanel.self) }
 
 /// Every node.
-struct NodesPanel: Panel {
+struct NodesPanel: ListPanel {
     static let title = PanelTitle(name: "nodes", tab: "Nodes", key: "6", summary: "every node")
     static let polls: Set<Resource> = [.faults, .leadership]
     static let isPerVhost = false
     static let actions = PanelActions(both: [.rebalance, .faultMenu, .restartNode])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "node", NodeRows.columns, items: { $0.monitor.listedNodes.page() }, ref: { .node($0.name) },
         objects: { $0.monitor.cluster.nodes.map { .node($0.name) } }, unlisted: { _ in nil },
         rows: { NodeRows.rows($0, $1.monitor) })
@@ -40,7 +40,7 @@ struct NodesPanel: Panel {
         return Preview(detail: detail(ref, state), charts: [TimeChart(series)], aside: NodeLinksView.aside(state))
     }
 
-    static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings {
+    static func relatedObjects(_ ref: ObjectRef, _ state: ConsoleState) -> RelatedObjects {
         .queues("Queues led by \(ref.name)", state) { ($0.leader ?? $0.node) == ref.id.name }
     }
 

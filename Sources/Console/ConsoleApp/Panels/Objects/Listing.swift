@@ -21,7 +21,7 @@ final class Listing: Sendable {
     /// How to create an object if no action does, for an empty list; nil for no hint.
     let emptyHint: String?
     /// The explanation of the selected row.
-    let words: @Sendable (ConsoleState) -> RowWords?
+    let words: @Sendable (ConsoleState) -> RowDescription?
     /// The rows of the loaded objects.
     let rows: @Sendable (ConsoleState) -> [ObjectRow]
     /// The rows that pass a filter, and the error in the filter. A filter with an error hides no row.
@@ -65,8 +65,8 @@ final class Listing: Sendable {
         unlisted: @escaping @Sendable (ObjectID) -> ObjectRef?,
         totals: @escaping @Sendable ([ObjectRow]) -> String = { _ in "" },
         export: (@Sendable ([ObjectRow]) -> TableExport)? = nil,
-        words: @escaping @Sendable (ConsoleState) -> RowWords? = { state in
-            state.list.selectedRow.map { RowWords(text: $0.words, role: $0.role) }
+        words: @escaping @Sendable (ConsoleState) -> RowDescription? = { state in
+            state.list.selectedRow.map { RowDescription(text: $0.words, role: $0.role) }
         },
         refresh: @escaping @Sendable (inout ObjectRow, ConsoleState) -> Void = { _, _ in },
         rows: @escaping @Sendable ([Item], ConsoleState) -> [Row<Shown>]

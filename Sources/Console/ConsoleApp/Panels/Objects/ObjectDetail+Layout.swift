@@ -83,6 +83,6 @@ extension ObjectDetail.Line {
 extension ConsoleState {
     /// The open object as the screen shows it; nil if none is open, or if it is not loaded.
     var openDetail: ObjectDetail? {
-        list.opened.flatMap { panel.type.detail($0, self) }?.wrapped(to: panelSize.columns - 4)
+        list.opened.flatMap { panel.list?.detail($0, self) }?.wrapped(to: panelSize.columns - 4)
     }
 }

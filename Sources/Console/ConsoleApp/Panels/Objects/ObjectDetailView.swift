@@ -11,15 +11,15 @@ enum ObjectDetailView {
             let isLoading = ref.panel.listing?.freshness(state).sampledAt == nil
             let missing = "Not found, or hidden from this user. \(state.keyName(of: .back)) goes back."
             box.drawBorder(in: whole, &canvas)
-            let words = RowWords(text: state.problem ?? (isLoading ? "Loading …" : missing), role: .dim)
+            let words = RowDescription(text: state.problem ?? (isLoading ? "Loading …" : missing), role: .dim)
             words.draw(in: TitledBox.inside(whole), &canvas)
             return
         }
-        var charts = ref.panel.type.charts(ref, state.monitor)
+        var charts = ref.charts(state.monitor)
         var area = whole.top(boxHeight(detail, hasCharts: !charts.isEmpty, canvas.size))
         if charts.isEmpty || (state.isTall && whole.rows - area.rows > TimeChart.maxRows(of: charts)) {
-            area = Surroundings.fill(whole, under: neededRows(detail, in: whole.size), state, &canvas) {
-                ref.panel.type.surroundings(ref, state).with(charts)
+            area = RelatedObjects.fill(whole, under: neededRows(detail, in: whole.size), state, &canvas) {
+                ref.relatedObjects(state).with(charts)
             }
             charts = []
         }
@@ -95,7 +95,7 @@ enum ObjectDetailView {
     /// How many lines of the open object a screen shows.
     static func height(_ state: ConsoleState) -> Int {
         guard let ref = state.list.opened, let detail = state.openDetail else { return 1 }
-        let hasCharts = !ref.panel.type.charts(ref, state.monitor).isEmpty
+        let hasCharts = !ref.charts(state.monitor).isEmpty
         let rows = boxHeight(detail, hasCharts: hasCharts, state.panelSize) - 2
         return max(1, rows) * detail.columnCount(width: state.panelSize.columns - 4)
     }

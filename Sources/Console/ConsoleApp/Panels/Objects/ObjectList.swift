@@ -146,13 +146,13 @@ struct ObjectList: Sendable {
         if ref != selection, let row = rows.firstIndex(where: { $0.ref == ref }) { select(row: row) }
         opened = ref
         pane = 0
-        detail = DetailCursor(line: panel.type.paneStarts[0])
+        detail = DetailCursor(line: panel.paneStarts[0])
     }
 
     /// Goes to another section of the detail.
     mutating func turnPane(_ step: Int) {
-        pane = (pane + step + panel.type.paneStarts.count) % panel.type.paneStarts.count
-        detail = DetailCursor(line: panel.type.paneStarts[pane])
+        pane = (pane + step + panel.paneStarts.count) % panel.paneStarts.count
+        detail = DetailCursor(line: panel.paneStarts[pane])
     }
 
     // MARK: Marks

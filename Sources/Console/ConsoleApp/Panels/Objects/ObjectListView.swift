@@ -5,7 +5,8 @@ import WarrenTerminal
 /// Draws the list of a panel, or the object that is open in it. Touches only the rows on the screen.
 enum ObjectListView {
     static func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
-        if let ref = state.list.opened { return state.panel.type.drawDetail(ref, state, &canvas) }
+        guard let panel = state.panel.list else { return }
+        if let ref = state.list.opened { return panel.drawDetail(ref, state, &canvas) }
         guard let listing = state.panel.listing else { return }
         let (layout, list) = (state.listLayout, state.list)
         drawBorder(listing, state, in: layout.box, &canvas)
@@ -15,7 +16,7 @@ enum ObjectListView {
         if list.rows.isEmpty { drawEmpty(listing, state, in: TitledBox.inside(layout.box).below(1), &canvas) }
         guard let area = layout.preview, let row = list.selectedRow else { return }
         let name = listing.columns.first(where: \.isName)?.text(row, .max) ?? row.ref.name
-        let preview = area.rows > Preview.sentenceRows ? state.panel.type.preview(row.ref, state) : Preview()
+        let preview = area.rows > Preview.sentenceRows ? panel.preview(row.ref, state) : Preview()
         preview.draw(row.ref, name, words: problem(listing, state) ?? listing.words(state), state, in: area, &canvas)
     }
 
@@ -86,9 +87,9 @@ enum ObjectListView {
 
     private static func drawEmpty(_ listing: Listing, _ state: ConsoleState, in area: Rect, _ canvas: inout Canvas) {
         if let error = missing(listing, state) {
-            return RowWords(text: error.message, role: .critical).draw(in: area, &canvas)
+            return RowDescription(text: error.message, role: .critical).draw(in: area, &canvas)
         }
-        let words = RowWords(text: emptyText(listing, state), role: .dim)
+        let words = RowDescription(text: emptyText(listing, state), role: .dim)
         words.draw(in: area, &canvas)
         let rest = area.below(words.lines(width: area.columns, limit: area.rows).count)
         (problem(listing, state) ?? listing.words(state))?.draw(in: rest, &canvas)
@@ -108,7 +109,7 @@ enum ObjectListView {
         }
         let text = state.monitor.emptyText(state.panel)
         if let hint = listing.emptyHint { return "\(text) \(hint)" }
-        guard let creating = listing.creating, !state.gate.isReadOnly else { return text }
+        guard let creating = listing.creating, !state.writeGuard.isReadOnly else { return text }
         return "\(text) \(state.keyName(of: creating)) declares one."
     }
 
@@ -120,7 +121,7 @@ enum ObjectListView {
     }
 
     /// The problem of the endpoint, which replaces the explanation of the selected row.
-    private static func problem(_ listing: Listing, _ state: ConsoleState) -> RowWords? {
-        (state.problem ?? listing.freshness(state).error?.message).map { RowWords(text: $0, role: .critical) }
+    private static func problem(_ listing: Listing, _ state: ConsoleState) -> RowDescription? {
+        (state.problem ?? listing.freshness(state).error?.message).map { RowDescription(text: $0, role: .critical) }
     }
 }

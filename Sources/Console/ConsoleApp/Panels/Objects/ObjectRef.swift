@@ -1,4 +1,5 @@
 import WarrenManagementModel
+import WarrenMonitor
 
 /// Identifies an object that a panel lists.
 struct ObjectRef: Hashable, Sendable {
@@ -14,6 +15,12 @@ struct ObjectRef: Hashable, Sendable {
         self.panel = panel
         self.id = id
         self.noun = noun ?? panel.noun ?? ""
+    }
+
+    func charts(_ monitor: MonitorState) -> [TimeChart] { panel.list?.charts(self, monitor) ?? [] }
+
+    func relatedObjects(_ state: ConsoleState) -> RelatedObjects {
+        panel.list?.relatedObjects(self, state) ?? .queues("Queues", state)
     }
 
     /// Its name for a person. Only the default exchange and the tree of all exchanges have none.

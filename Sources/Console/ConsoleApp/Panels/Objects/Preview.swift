@@ -20,7 +20,8 @@ struct Preview {
     private static let minWidth = 76
 
     func draw(
-        _ ref: ObjectRef, _ name: String, words: RowWords?, _ state: ConsoleState, in area: Rect, _ canvas: inout Canvas
+        _ ref: ObjectRef, _ name: String, words: RowDescription?, _ state: ConsoleState, in area: Rect,
+        _ canvas: inout Canvas
     ) {
         var (rest, width, minRows) = (area, area.columns, 0)
         var beside: Aside?
@@ -39,8 +40,8 @@ struct Preview {
         let needed = 2 + sentence.count + gap + detailRows
         var charts = charts.filter(\.hasValues)
         if state.isTall, rest.rows - max(minRows, needed) > TimeChart.maxRows(of: charts) {
-            rest = Surroundings.fill(rest, under: max(minRows, 3, needed), state, &canvas) {
-                ref.panel.type.surroundings(ref, state).with(charts)
+            rest = RelatedObjects.fill(rest, under: max(minRows, 3, needed), state, &canvas) {
+                ref.relatedObjects(state).with(charts)
             }
             charts = []
         }

@@ -1,6 +1,7 @@
 import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
+import WarrenRecording
 import WarrenTerminal
 
 extension PanelID {
@@ -9,11 +10,10 @@ extension PanelID {
 }
 
 /// The broker at a glance, as a dashboard of boxes. One box has the focus, and the keys act on its selected row.
-struct OverviewPanel: Panel {
+struct OverviewPanel: BackgroundPanel {
     static let title = PanelTitle(name: "overview", tab: "Overview", key: "1", summary: "the broker at a glance")
     static let polls: Set<Resource> = [.list(.channels), .list(.exchanges), .list(.wiring)]
     static let hides = HiddenObjects.otherUsers
-    static let vhostPanel: PanelID? = .queues
     static let actions = PanelActions(
         list: [.nextBox, .previousBox, .chartSpan, .declareQueue, .filter, .undo, .mute] + rowActions.map(\.0))
 

@@ -1,4 +1,5 @@
 import Foundation
+import WarrenChanges
 import WarrenManagementModel
 import WarrenMonitor
 

@@ -1,4 +1,5 @@
 import Foundation
+import WarrenChanges
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenTerminal
@@ -105,27 +106,27 @@ extension Form {
             [ListedParameter.global, ParameterInfo.limitsComponent, ParameterInfo.operatorPolicyComponent]
             + (state.monitor.capabilities?.product == .warren ? [] : plugins)
         let identity: [Field] = [
-            .text("name"),
-            .suggestion("component", ListedParameter.global).completing(.fixed(components))
+            .text(.name),
+            .suggestion(.component, ListedParameter.global).completing(.fixed(components))
                 .hint("global for a parameter of the whole broker, which has no vhost"),
             .vhost(state.pageRequest.vhost ?? "/"),
         ]
         return Form(
             known.map { "Edit \($0.ref.noun) \($0.name)" } ?? "Add a parameter", verb: "Set",
             fields: (known == nil ? identity : []) + [
-                .text("value", known?.value.json ?? "").hint("JSON, such as {\"uri\":\"amqp://user:***@host\"}"),
-                .secret("password").hint("takes the place of every ***; empty keeps the stored passwords"),
+                .text(.value, known?.value.json ?? "").hint("JSON, such as {\"uri\":\"amqp://user:***@host\"}"),
+                .secret(.password).hint("takes the place of every ***; empty keeps the stored passwords"),
             ], at: state.now
         ) { fields throws(Problem) in
             var typed = if let known { known } else { try newParameter(fields, listed) }
-            let (place, password) = (fields.count - 2, fields[fields.count - 1].text)
-            guard let value = try? JSONDecoder().decode(JSONValue.self, from: Data(fields[place].text.utf8)) else {
-                throw Problem(place, "this is not JSON; a text needs quotation marks")
+            let password = fields[.password].text
+            guard let value = try? JSONDecoder().decode(JSONValue.self, from: Data(fields[.value].text.utf8)) else {
+                throw Problem(.value, "this is not JSON; a text needs quotation marks")
             }
             typed.value = password.isEmpty ? value : value.filling(password: password)
-            if !password.isEmpty, typed.value == value { throw Problem(place, "write *** where the password belongs") }
+            if !password.isEmpty, typed.value == value { throw Problem(.value, "write *** where the password belongs") }
             guard typed.value.restoringPasswords(shown: known?.value, stored: known?.value) != nil else {
-                throw Problem(place + 1, "a new or changed address has ***: type its password here")
+                throw Problem(.password, "a new or changed address has ***: type its password here")
             }
             return .setParameter(typed, shown: known?.value)
         }
@@ -133,12 +134,12 @@ extension Form {
 
     private static func newParameter(_ fields: [Field], _ listed: [ListedParameter]) throws(Problem) -> ListedParameter
     {
-        let component = fields[1].text
-        let vhost = component == ListedParameter.global ? nil : fields[2].text
+        let component = fields[.component].text
+        let vhost = component == ListedParameter.global ? nil : fields[.vhost].text
         let taken = listed.filter { $0.component == component && $0.vhost === vhost }.map(\.name)
-        try check(newName: fields[0].text, field: 0, of: "parameter", taken: taken)
-        try check(newName: component, field: 1, of: "component", taken: [])
-        if vhost == "" { throw Problem(2, "a vhost is needed; the default one is \"/\"") }
-        return ListedParameter(vhost: vhost, component: component, name: fields[0].text, value: .null)
+        try check(newName: fields[.name].text, field: .name, of: "parameter", taken: taken)
+        try check(newName: component, field: .component, of: "component", taken: [])
+        if vhost == "" { throw Problem(.vhost, "a vhost is needed; the default one is \"/\"") }
+        return ListedParameter(vhost: vhost, component: component, name: fields[.name].text, value: .null)
     }
 }

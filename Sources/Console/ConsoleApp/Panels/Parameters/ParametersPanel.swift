@@ -4,13 +4,13 @@ import WarrenMonitor
 extension PanelID { static let parameters = PanelID(ParametersPanel.self) }
 
 /// The runtime parameters and the global ones.
-struct ParametersPanel: Panel {
+struct ParametersPanel: ListPanel {
     static let title = PanelTitle(name: "parameters", tab: "Parameters", summary: "runtime and global parameters")
     static let needs: [Precondition] = [.tag(.policymaker)]
     static let polls: Set<Resource> = [.list(.parameters)]
     static let actions = PanelActions(both: [.editParameter, .clearParameter], list: [.addParameter])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "parameter", parameterColumns, creating: .addParameter, items: { $0.monitor[.parameters].page() },
         ref: { $0.ref },
         unlisted: { _ in nil },

@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenTerminal
@@ -75,9 +76,8 @@ extension ConsoleState {
         let choices = cell.topics.map(\.exchange) + (orNew ? ["(another exchange)"] : [])
         guard choices.count > 1 else { return next(&self, cell.topics.first) }
         return open(
-            .leading("Topic permissions of \(cell.title)", verb: verb, fields: [.choice("exchange", choices)], at: now)
-            {
-                let exchange = $0[0].text
+            .leading("Topic permissions of \(cell.title)", verb: verb, fields: [.choice(.exchange, choices)], at: now) {
+                let exchange = $0[.exchange].text
                 return { state in next(&state, cell.topics.first { $0.exchange === exchange }) }
             })
     }
@@ -152,16 +152,17 @@ extension Form {
         return Form(
             "Permission of \(cell.title)", verb: "Set",
             fields: [
-                expression("configure", known?.configure, "Names to declare and delete"),
-                expression("write", known?.write, "Exchanges to publish to, queues to bind"),
-                expression("read", known?.read, "Queues to consume and purge, exchanges to bind from"),
+                expression(.configure, known?.configure, "Names to declare and delete"),
+                expression(.write, known?.write, "Exchanges to publish to, queues to bind"),
+                expression(.read, known?.read, "Queues to consume and purge, exchanges to bind from"),
             ], at: now
         ) { fields throws(Problem) in
-            for place in fields.indices { try check(expression: fields[place].text, field: place) }
+            for field in fields { try check(expression: field.text, field: field.key) }
             return .setPermission(
                 PermissionInfo(
-                    user: cell.user.name, vhost: cell.vhost, configure: fields[0].text, write: fields[1].text,
-                    read: fields[2].text))
+                    user: cell.user.name, vhost: cell.vhost, configure: fields[.configure].text,
+                    write: fields[.write].text,
+                    read: fields[.read].text))
         }
     }
 
@@ -174,21 +175,22 @@ extension Form {
             "Topic permission of \(cell.title)", verb: "Set",
             warning: cell.permission == nil ? "It has no effect until the user has a permission in this vhost." : nil,
             fields: [
-                .text("exchange", known?.exchange ?? "").completing(topicExchanges).hint("a topic exchange"),
-                expression("write", known?.write, "Keys to publish with; {username} and {vhost} are filled in"),
-                expression("read", known?.read, "Keys to bind with; {username} and {vhost} are filled in"),
+                .text(.exchange, known?.exchange ?? "").completing(topicExchanges).hint("a topic exchange"),
+                expression(.write, known?.write, "Keys to publish with; {username} and {vhost} are filled in"),
+                expression(.read, known?.read, "Keys to bind with; {username} and {vhost} are filled in"),
             ], at: now
         ) { fields throws(Problem) in
-            try check(newName: fields[0].text, field: 0, of: "topic exchange", taken: [])
-            for place in 1...2 { try check(expression: fields[place].text, field: place) }
+            try check(newName: fields[.exchange].text, field: .exchange, of: "topic exchange", taken: [])
+            for key in [FieldKey.write, .read] { try check(expression: fields[key].text, field: key) }
             return .setTopicPermission(
                 TopicPermissionInfo(
-                    user: cell.user.name, vhost: cell.vhost, exchange: fields[0].text, write: fields[1].text,
-                    read: fields[2].text))
+                    user: cell.user.name, vhost: cell.vhost, exchange: fields[.exchange].text,
+                    write: fields[.write].text,
+                    read: fields[.read].text))
         }
     }
 
-    private static func expression(_ label: String, _ known: String?, _ meaning: String) -> Field {
-        (known.map { Field.text(label, $0) } ?? .suggestion(label, ".*")).hint("\(meaning): \(expressionHint)")
+    private static func expression(_ key: FieldKey, _ known: String?, _ meaning: String) -> Field {
+        (known.map { Field.text(key, $0) } ?? .suggestion(key, ".*")).hint("\(meaning): \(expressionHint)")
     }
 }

@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenTerminal
@@ -5,7 +6,7 @@ import WarrenTerminal
 extension PanelID { static let permissions = PanelID(PermissionsPanel.self) }
 
 /// The matrix of users and vhosts. A row is a user; the selected cell is that user's permission in one vhost.
-struct PermissionsPanel: Panel {
+struct PermissionsPanel: ListPanel {
     static let title = PanelTitle(
         name: "permissions", tab: "Permissions", summary: "what each user may do in each vhost")
     static let needs: [Precondition] = [.tag(.administrator)]
@@ -13,7 +14,7 @@ struct PermissionsPanel: Panel {
     static let actions = PanelActions(
         both: [.setPermission, .clearPermission, .setTopicPermission, .clearTopicPermission])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "user", permissionColumns, plural: "users", drawTable: PermissionMatrixView.draw,
         items: { $0.monitor[.users].page() }, ref: { .permission(user: $0.name, vhost: "") },
         unlisted: { _ in nil },
@@ -98,15 +99,15 @@ extension ConsoleState {
 private let permissionColumns: [Column<ListedUser>] =
     [.name("USER", 12, "a row for each user, a column for each vhost; ←→ choose the vhost", \.name)] + ListedUser.fields
 
-private func words(_ state: ConsoleState) -> RowWords? {
+private func words(_ state: ConsoleState) -> RowDescription? {
     guard let cell = state.cell(state.list.selection) else { return nil }
     guard let permission = cell.permission else {
         let key =
             state.refusal(of: .setPermission) == nil ? " \(state.keyName(of: .setPermission)) sets a permission." : ""
-        return RowWords(text: "\(cell.user.name) cannot connect to vhost \(cell.vhost).\(key)", role: .dim)
+        return RowDescription(text: "\(cell.user.name) cannot connect to vhost \(cell.vhost).\(key)", role: .dim)
     }
     let topics = cell.topics.isEmpty ? nil : "Keys are limited on \(Figures.some(cell.topics.map(\.exchange)))."
-    return RowWords(text: "\(cell.title) \(permission.words).", more: topics, role: .dim)
+    return RowDescription(text: "\(cell.title) \(permission.words).", more: topics, role: .dim)
 }
 
 /// A line for each permission and each topic permission.

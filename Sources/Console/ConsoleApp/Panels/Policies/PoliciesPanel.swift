@@ -5,14 +5,14 @@ import WarrenTerminal
 extension PanelID { static let policies = PanelID(PoliciesPanel.self) }
 
 /// Every policy and operator policy.
-struct PoliciesPanel: Panel {
+struct PoliciesPanel: ListPanel {
     static let title = PanelTitle(name: "policies", tab: "Policies", key: "8", summary: "every policy")
     static let needs: [Precondition] = [.policies]
     static let polls: Set<Resource> = [.list(.policies), .list(.everyQueue)]
     static let hides = HiddenObjects.otherVhosts
     static let actions = PanelActions(both: [.editPolicy, .clearPolicy], list: [.setPolicy])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "policy", PolicyRows.columns, items: { $0.monitor.policies.page() }, ref: { $0.ref }, unlisted: { .policy($0) },
         rows: { PolicyRows.rows($0, $1.monitor) })
 
@@ -34,20 +34,20 @@ struct PoliciesPanel: Panel {
     }
 
     /// The figures of the queues under a policy and of those under none, if all queues are loaded.
-    static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings {
+    static func relatedObjects(_ ref: ObjectRef, _ state: ConsoleState) -> RelatedObjects {
         let monitor = state.monitor
-        var surroundings = Surroundings()
+        var relatedObjects = RelatedObjects()
         guard monitor.hasAllQueues, let policy = monitor.policies.value?.first(where: { $0.ref == ref })
-        else { return surroundings }
+        else { return relatedObjects }
         let queues = (monitor.queues.value?.items ?? []).filter { $0.vhost === policy.vhost }
         let groups = [
             ("Queues under \(policy.title)", queues.filter(policy.holds)),
             ("Queues without a policy", queues.filter { $0.policy == nil && $0.operatorPolicy == nil }),
         ]
-        surroundings.lists = groups.filter { !$1.isEmpty }.map { title, queues in
-            Surroundings.List(title, queues, QueueRows.columns) { QueueRow($0, QueueContext(state)) }
+        relatedObjects.lists = groups.filter { !$1.isEmpty }.map { title, queues in
+            RelatedObjects.List(title, queues, QueueRows.columns) { QueueRow($0, QueueContext(state)) }
         }
-        return surroundings
+        return relatedObjects
     }
 
 }

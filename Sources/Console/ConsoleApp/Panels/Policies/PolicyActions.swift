@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenTerminal
@@ -130,38 +131,39 @@ extension Form {
         let targets = endpoint?.policyTargets ?? ["queues", "exchanges", "all"]
         let others = [known?.appliesTo].compactMap { $0 }.filter { !targets.contains($0) }
         let choosesKind = known == nil && endpoint?.user?.has(.administrator) != false
-        let kind = Field.flag("operator", false).hint("limits that hold beside a queue's policy; the lower number wins")
+        let kind = Field.flag(.isOperator, false).hint(
+            "limits that hold beside a queue's policy; the lower number wins")
         return Form(
             known.map { "Set \($0.ref.noun) \($0.name)" } ?? "Set a policy", verb: "Set",
             warning: "It applies at once to all matching names, unless a policy of higher priority matches too.",
             fields: [
-                .text("name", known?.name ?? ""), .vhost(vhost),
-                .text("pattern", known?.pattern ?? "^"),
-                .choice("applies to", targets + others, known?.appliesTo),
-                .text("priority", "\(known?.priority ?? 0)"),
-                .arguments("definition", known?.definition ?? [:], known: .policyKeys),
+                .text(.name, known?.name ?? ""), .vhost(vhost),
+                .text(.pattern, known?.pattern ?? "^"),
+                .choice(.appliesTo, targets + others, known?.appliesTo),
+                .text(.priority, "\(known?.priority ?? 0)"),
+                .arguments(.definition, known?.definition ?? [:], known: .policyKeys),
             ] + (choosesKind ? [kind] : []), at: now
         ) { fields throws(Problem) in
-            try check(newName: fields[0].text, field: 0, of: "policy", taken: [])
-            if fields[1].text.isEmpty { throw Problem(1, "a vhost is needed; the default one is \"/\"") }
-            try check(expression: fields[2].text, field: 2)
-            guard let priority = Int(fields[4].text) else {
-                throw Problem(4, "enter a whole number; the highest priority applies")
+            try check(newName: fields[.name].text, field: .name, of: "policy", taken: [])
+            if fields[.vhost].text.isEmpty { throw Problem(.vhost, "a vhost is needed; the default one is \"/\"") }
+            try check(expression: fields[.pattern].text, field: .pattern)
+            guard let priority = Int(fields[.priority].text) else {
+                throw Problem(.priority, "enter a whole number; the highest priority applies")
             }
-            let definition = try arguments(fields[5].text, field: 5, known: .policyKeys)
-            if definition.isEmpty { throw Problem(5, "a setting is needed, such as max-length=1000") }
+            let definition = try arguments(fields[.definition].text, field: .definition, known: .policyKeys)
+            if definition.isEmpty { throw Problem(.definition, "a setting is needed, such as max-length=1000") }
             if let endpoint, !endpoint.mirrorsQueues, definition.keys.contains(where: { $0.hasPrefix("ha-") }) {
-                throw Problem(5, "\(endpoint.productTitle) mirrors no queues: declare quorum queues instead")
+                throw Problem(.definition, "\(endpoint.productTitle) mirrors no queues: declare quorum queues instead")
             }
             var policy = PolicyInfo(
-                vhost: fields[1].text, name: fields[0].text, pattern: fields[2].text,
-                appliesTo: fields[3].text, priority: priority, definition: definition)
-            policy.isOperator = known?.isOperator ?? (choosesKind && fields[6].isOn)
+                vhost: fields[.vhost].text, name: fields[.name].text, pattern: fields[.pattern].text,
+                appliesTo: fields[.appliesTo].text, priority: priority, definition: definition)
+            policy.isOperator = known?.isOperator ?? fields[.isOperator].isOn
             if policy.isOperator, policy.appliesTo == "exchanges" {
-                throw Problem(3, "an operator policy applies only to queues")
+                throw Problem(.appliesTo, "an operator policy applies only to queues")
             }
             if policy.ref != known?.ref, all.contains(where: { $0.ref == policy.ref }) {
-                throw Problem(0, "this \(policy.ref.noun) exists; select it in the list to edit it")
+                throw Problem(.name, "this \(policy.ref.noun) exists; select it in the list to edit it")
             }
             return .setPolicy(policy)
         }

@@ -5,7 +5,7 @@ import WarrenPattern
 /// queue, and the broker reports no other.
 enum PolicyMiss: Hashable {
     /// Queues of this type lack one of its settings, so none of its settings applies.
-    case unsupported(setting: String, type: String)
+    case unsupported(setting: String, type: QueueType)
     /// Another policy has the same priority. RabbitMQ does not define which of them wins.
     case tied(with: String)
     /// Another policy has a higher priority.
@@ -13,7 +13,7 @@ enum PolicyMiss: Hashable {
 
     /// For a policy that matches the queue. Nil if the policy applies, or the reason is unknown.
     fileprivate init?(_ policy: PolicyInfo, _ queue: QueueInfo, among policies: [PolicyInfo]) {
-        let type = queue.type ?? "classic"
+        let type = queue.type ?? .classic
         guard !policy.holds(for: queue) else { return nil }
         // A queue without a type is one of LavinMQ, which has other rules.
         if queue.type != nil, let setting = policy.settings(lackedBy: type, in: .rabbitMQ4).first {
@@ -45,7 +45,7 @@ extension PolicyInfo {
     ) throws(Pattern.LimitReached) -> [(queue: QueueID, why: PolicyMiss)] {
         guard let pattern = try? Pattern(pattern) else { return [] }
         var misses: [(queue: QueueID, why: PolicyMiss)] = []
-        for queue in queues where queue.vhost === vhost && targets(queue.type ?? "classic") {
+        for queue in queues where queue.vhost === vhost && targets(queue.type ?? .classic) {
             guard try pattern.matches(queue.name, budget: &budget) else { continue }
             if let why = PolicyMiss(self, queue, among: policies) { misses.append((queue.id, why)) }
         }

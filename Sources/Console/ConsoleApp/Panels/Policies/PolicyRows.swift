@@ -70,7 +70,7 @@ extension PolicyInfo {
     var canBeTyped: Bool {
         let text = Form.text(of: definition)
         return [vhost, name, pattern, text].allSatisfy(Form.Field.holds)
-            && (try? Form.arguments(text, field: 0, known: .policyKeys)) == definition
+            && (try? Form.arguments(text, field: .definition, known: .policyKeys)) == definition
     }
 
     /// Whether it applies to a queue.

@@ -17,7 +17,7 @@ extension ConsoleState {
     var targetRow: QueueRow? { knownQueue.map { QueueRow($0, QueueContext(self)) } }
 
     /// The explanation of that queue.
-    var targetWords: RowWords? { targetRow.map { RowWords($0, replicas: replicas(of: $0.id)) } }
+    var targetWords: RowDescription? { targetRow.map { RowDescription($0, replicas: replicas(of: $0.id)) } }
 
     /// What the members of a quorum queue report; empty unless the queue is open.
     private func replicas(of id: QueueID) -> [ReplicaStatus] {

@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenMonitor
@@ -65,7 +66,7 @@ private enum QueueChange: String {
     }
 
     func effects(on ids: [QueueID], at endpoint: any Inspecting) async throws(EndpointError) -> SideEffects {
-        self == .purge ? SideEffects() : try await .read(.deleteQueues(ids), at: endpoint)
+        self == .purge ? SideEffects.empty : try await .read(.deleteQueues(ids), at: endpoint)
     }
 }
 
@@ -142,7 +143,7 @@ extension ConsoleState {
                 ? "A message leaves its queue only once it is on the disk. Unacked messages stay."
                 : "A queue is deleted only if it is then empty, unacked included, and has no consumer.",
         ]
-        if change == .delete, queues.contains(where: { $0.type == "quorum" }) {
+        if change == .delete, queues.contains(where: { $0.type == .quorum }) {
             sentences.append("A message that is published to a quorum queue in the last moment is lost.")
         }
         let ids = queues.map(\.id)
@@ -170,26 +171,28 @@ extension Form {
         return Form(
             "Declare a queue", verb: "Declare",
             fields: [
-                .text("name"), .vhost(vhost),
-                .choice("type", endpoint?.queueTypes ?? ["classic"]).following { fields in
-                    vhosts.first { $0.name === fields[1].text }?.defaultQueueType
+                .text(.name), .vhost(vhost),
+                .choice(.type, endpoint?.queueTypes ?? [QueueType.classic]).following { fields in
+                    vhosts.first { $0.name === fields[.vhost].text }?.defaultQueueType
                 },
-                .flag("durable", true),
-                .flag("auto-delete", false), .arguments("arguments", known: .queueArguments),
+                .flag(.durable, true),
+                .flag(.autoDelete, false), .arguments(.arguments, known: .queueArguments),
             ], at: now
         ) { fields throws(Problem) in
-            try check(name: fields[0].text, field: 0, what: "a queue")
-            if fields[1].text.isEmpty { throw Problem(1, "a vhost is needed; the default one is \"/\"") }
-            let type = fields[2].text
-            if type != "classic", !fields[3].isOn { throw Problem(3, "a \(type) queue is always durable") }
-            if type != "classic", fields[4].isOn { throw Problem(4, "a \(type) queue cannot be auto-delete") }
-            let namesClassic = isRabbitMQ4 || withDefaultType.contains(name: fields[1].text)
+            try check(name: fields[.name].text, field: .name, what: "a queue")
+            if fields[.vhost].text.isEmpty { throw Problem(.vhost, "a vhost is needed; the default one is \"/\"") }
+            let type = QueueType(rawValue: fields[.type].text)
+            if type != .classic, !fields[.durable].isOn { throw Problem(.durable, "a \(type) queue is always durable") }
+            if type != .classic, fields[.autoDelete].isOn {
+                throw Problem(.autoDelete, "a \(type) queue cannot be auto-delete")
+            }
+            let namesClassic = isRabbitMQ4 || withDefaultType.contains(name: fields[.vhost].text)
             return .declareQueue(
-                QueueID(vhost: fields[1].text, name: fields[0].text),
+                QueueID(vhost: fields[.vhost].text, name: fields[.name].text),
                 QueueSettings(
-                    durable: fields[3].isOn, autoDelete: fields[4].isOn,
-                    type: type == "classic" && !namesClassic ? nil : type,
-                    arguments: try arguments(fields[5].text, field: 5, known: .queueArguments)))
+                    durable: fields[.durable].isOn, autoDelete: fields[.autoDelete].isOn,
+                    type: type == .classic && !namesClassic ? nil : type,
+                    arguments: try arguments(fields[.arguments].text, field: .arguments, known: .queueArguments)))
         }
     }
 }

@@ -11,11 +11,13 @@ enum QueueDetailView {
         let panes: Rect
         /// Nil if the parts share one box.
         let grid: PaneGrid?
-        let words: RowWords
+        let words: RowDescription
 
         init(_ row: QueueRow, _ state: ConsoleState) {
             let whole = Rect(state.panelSize)
-            words = state.problem.map { RowWords(text: $0, role: .critical) } ?? state.targetWords ?? RowWords(row)
+            words =
+                state.problem.map { RowDescription(text: $0, role: .critical) } ?? state.targetWords
+                ?? RowDescription(row)
             // A narrow box keeps two lines for the sentence, so that the boxes stand still when the sentence changes.
             let sentence = max(whole.columns < 120 ? 2 : 1, words.lines(width: whole.columns - 4, limit: 2).count)
             summary = whole.top(whole.rows >= 14 ? 4 + sentence : whole.rows >= 9 ? 5 : 3)
@@ -36,7 +38,7 @@ enum QueueDetailView {
     static func draw(_ ref: ObjectRef, _ state: ConsoleState, _ canvas: inout Canvas) {
         let box = TitledBox("queue \(ref.id.name)", titleRole: .title)
         guard let row = state.targetRow else {
-            let words = RowWords(
+            let words = RowDescription(
                 text: state.problem ?? "Loading the queue …", role: state.problem == nil ? .dim : .critical)
             return canvas.draw(box, in: Rect(canvas.size)) { words.draw(in: Rect($0.size), &$0) }
         }
@@ -63,7 +65,9 @@ enum QueueDetailView {
     }
 
     private static func traits(_ queue: QueueInfo) -> [String] {
-        var kind = [queue.mirrors?.isEmpty == false ? "mirrored classic (deprecated)" : queue.type ?? "type –"]
+        var kind = [
+            queue.mirrors?.isEmpty == false ? "mirrored classic (deprecated)" : queue.type?.rawValue ?? "type –"
+        ]
         if queue.durable == true { kind.append("durable") }
         if queue.durable == false { kind.append("transient") }
         if queue.autoDelete == true { kind.append("auto-delete") }

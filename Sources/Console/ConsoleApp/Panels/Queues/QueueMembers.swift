@@ -21,7 +21,7 @@ struct QueueMembers {
     var lines: [ObjectDetail.Line] {
         if nodes.isEmpty { return [.row("the broker does not report the queue's node", .dim, nil)] }
         if queue.mirrors?.isEmpty == false { return mirrorLines }
-        if queue.members == nil || (nodes.count == 1 && queue.type != "quorum") {
+        if queue.members == nil || (nodes.count == 1 && queue.type != .quorum) {
             return [
                 .row(
                     "stored only on \(nodes[0]): unavailable while that node is down", .text, link(nodes[0])
@@ -69,7 +69,7 @@ struct QueueMembers {
                 if node == queue.node { return ([node, "LEADER"], .text) }
                 let isInSync = queue.synchronisedMirrors?.contains(node) == true
                 return ([node, isInSync ? "mirror, in sync" : "mirror, NOT in sync"], isInSync ? .text : .warning)
-            }) + [.empty, .row(RowWords.mirrorsAdvice, .warning, nil)]
+            }) + [.empty, .row(RowDescription.mirrorsAdvice, .warning, nil)]
     }
 
     /// Heads and rows. A row begins with a node, which it opens; figures follow its role.

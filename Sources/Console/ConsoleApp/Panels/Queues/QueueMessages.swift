@@ -10,7 +10,7 @@ struct QueueMessages {
     /// A small screen has room for four lines, so the figures that the top of the detail lacks come first.
     init(_ queue: QueueInfo, _ endpoint: EndpointCapabilities?) {
         // LavinMQ accepts the type "quorum", and otherwise ignores it.
-        if queue.type == "quorum", endpoint?.product != .lavinMQ {
+        if queue.type == .quorum, endpoint?.product != .lavinMQ {
             add("delivery limit", Self.limit(queue, endpoint))
             if let retry = queue.delayedRetry { add("delayed retry", Self.words(retry: retry)) }
         }
@@ -69,7 +69,7 @@ extension QueueInfo {
     /// The messages that are neither ready nor unacknowledged: delayed ones and dead letters of a quorum queue. Every
     /// list has the three figures that this needs.
     var heldBack: Int {
-        guard self.type == "quorum" || self.type == nil, let all = self.messages, let ready = self.messagesReady,
+        guard self.type == .quorum || self.type == nil, let all = self.messages, let ready = self.messagesReady,
             let unacked = self.messagesUnacknowledged
         else { return 0 }
         return [ready, unacked].reduce(max(0, all)) { max(0, $0 - max(0, $1)) }

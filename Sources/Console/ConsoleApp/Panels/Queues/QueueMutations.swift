@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenManagementModel
 import WarrenTerminal
 
@@ -27,7 +28,7 @@ extension Mutation {
     static func purgeQueue(_ id: QueueID) -> Mutation {
         Mutation(
             words: Words(verb: "purge", inProgress: "Purging", noun: "queue", title: id.name),
-            target: id,
+            target: id, kind: .purge,
             readBlastRadius: { endpoint throws(EndpointError) in
                 .purging(try await endpoint.queue(vhost: id.vhost, name: id.name))
             },
@@ -93,12 +94,12 @@ extension BlastRadius {
         }
     }
 
-    static func deleting(_ queue: QueueInfo, effects: SideEffects = SideEffects()) -> BlastRadius {
+    static func deleting(_ queue: QueueInfo, effects: SideEffects = SideEffects.empty) -> BlastRadius {
         let (ready, unacked) = (queue.messagesReady, queue.messagesUnacknowledged)
         return BlastRadius(
             lostMessages: both(ready, unacked).map { $0.addingReportingOverflow($1).partialValue &+ queue.heldBack },
             // RabbitMQ accepts `if-empty` and `if-unused` for classic queues only.
-            allowsOptions: queue.type == nil || queue.type == "classic",
+            allowsOptions: queue.type == nil || queue.type == .classic,
             undo: .declaring(queue, bindings: effects.bindings, exchanges: effects.exchanges), effects: effects
         ) { age in
             var sentences = ["Deletes the queue with \(number(ready)) ready and \(number(unacked)) unacked (\(age))."]
@@ -121,7 +122,7 @@ extension Undo {
         // the declarations of its clients (406).
         let settings = QueueSettings(
             durable: queue.durable ?? true, autoDelete: queue.autoDelete ?? false,
-            type: queue.type == "classic" ? nil : queue.type, arguments: queue.arguments)
+            type: queue.type == .classic ? nil : queue.type, arguments: queue.arguments)
         let declarations = exchanges.map {
             Mutation.declareExchange(
                 $0.id,
@@ -129,12 +130,12 @@ extension Undo {
                     type: $0.type ?? "direct", durable: $0.durable ?? true, autoDelete: true,
                     internal: $0.internal ?? false, arguments: $0.arguments))
         }
-        let others = exchanges.isEmpty ? "" : ", \(Figures.counted(exchanges.count, "auto-delete exchange"))"
+        let others = exchanges.isEmpty ? "" : ", \(exchanges.count.counting("auto-delete exchange"))"
         return Undo(
             target: queue.id, hint: "declares it again",
             question: "Declare \(TextWidth.cutMiddle(queue.name, 40)) again?", button: "Declare",
             sentences: [
-                "With the same settings\(others) and \(Figures.counted(bindings.count, "binding")).",
+                "With the same settings\(others) and \(bindings.count.counting("binding")).",
                 "Its messages are gone, and its consumers must subscribe again.",
             ], steps: [.declareQueue(queue.id, settings)] + declarations + bindings.map(Mutation.bind),
             refusal: queue.exclusive == true

@@ -58,8 +58,8 @@ final class QueueRow: Sendable {
 
     /// Its type in one word; a mirrored queue is a classic one with mirrors.
     var typeWord: String? {
-        if queue.type == QueueInfo.mqttQoS0Type { return "MQTT" }
-        return queue.type == "classic" && queue.mirrors?.isEmpty == false ? "mirrored" : queue.type
+        if queue.type == .mqttQoS0 { return "MQTT" }
+        return queue.shownType?.rawValue
     }
 
     /// Unacknowledged deliveries and how many the consumers may hold: "50/50", "12/∞", or "3" if the limit is unknown.
@@ -123,7 +123,10 @@ func both<First, Second>(_ first: First?, _ second: Second?) -> (First, Second)?
 
 extension QueueInfo {
     /// Whether it is a stream: its messages stay, read or not.
-    var isStream: Bool { self.type == "stream" }
+    var isStream: Bool { self.type == .stream }
+
+    /// Its type, which for a classic queue with mirrors is `mirrored`.
+    var shownType: QueueType? { self.mirrors?.isEmpty == false ? .mirrored : self.type }
 
     /// The count of a stream in words. RabbitMQ, whose streams have members, counts each stored offset as a message
     /// too.

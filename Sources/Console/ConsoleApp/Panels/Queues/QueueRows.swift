@@ -31,8 +31,10 @@ enum QueueRows {
                 .field("name", "the queue's full name").searched.wider((70, 16)), by: .name),
         .init(.field("vhost", "the vhost it is in", text: { $0.vhost })),
         .init(
-            .text("TYPE", 8, 2, "classic, mirrored (classic with mirrors), quorum, stream or MQTT (QoS 0)") { $0.type }
-                .field("type", "classic, quorum or stream").styled(.dim), by: .type
+            .text("TYPE", 8, 2, "classic, mirrored (classic with mirrors), quorum, stream or MQTT (QoS 0)") {
+                $0.type?.rawValue
+            }
+            .field("type", "classic, quorum or stream").styled(.dim), by: .type
         ) { $0.written(\.typeWord) },
         .init(
             .text("STATE", 8, 0, "the queue's state: running, idle, flow, down, minority …") { $0.state }

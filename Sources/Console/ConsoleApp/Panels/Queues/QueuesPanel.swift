@@ -8,7 +8,7 @@ extension PanelID {
 }
 
 /// Every queue, a page at a time.
-struct QueuesPanel: Panel {
+struct QueuesPanel: ListPanel, BackgroundPanel {
     static let title = PanelTitle(name: "queues", tab: "Queues", key: "2", summary: "every queue")
     static let hides = HiddenObjects.otherVhosts
     static let noTarget = "no queue is selected"
@@ -18,7 +18,7 @@ struct QueuesPanel: Panel {
         list: [.mark, .markRange, .markAll, .invertMarks, .declareQueue, .copies],
         detail: [.unbind, .addReplica, .removeReplica, .transferLeader])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "queue", QueueRows.columns, arranger: QueuePager(), creating: .declareQueue,
         items: { state in state.monitor.queues.map { state.troubledQueues ?? $0 } },
         ref: { .queue($0.id) }, unlisted: { .queue($0) },
@@ -56,15 +56,15 @@ struct QueuesPanel: Panel {
     }
 
     static func request(_ ref: ObjectRef, _ state: ConsoleState) -> DetailTarget? {
-        let hasMembers = state.monitor.capabilities?.changesReplicas == true && state.knownQueue?.type == "quorum"
+        let hasMembers = state.monitor.capabilities?.changesReplicas == true && state.knownQueue?.type == .quorum
         return LinkConsumers.request(hasMembers ? .quorumQueue(ref.id) : .queue(ref.id), ref.id, state.monitor)
     }
 
     static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] { QueueCharts.all(ref, monitor) }
 
     /// The list of queues is this panel already.
-    static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings {
-        Surroundings()
+    static func relatedObjects(_ ref: ObjectRef, _ state: ConsoleState) -> RelatedObjects {
+        RelatedObjects()
     }
 
     static func detailHeight(_ state: ConsoleState) -> Int { QueueDetailView.paneRows(state) }
@@ -98,7 +98,7 @@ extension ObjectRef {
     static func queue(_ id: QueueID) -> ObjectRef { ObjectRef(.queues, id) }
 }
 
-private func queueWords(_ state: ConsoleState) -> RowWords? {
+private func queueWords(_ state: ConsoleState) -> RowDescription? {
     var words = state.targetWords
     if let shortfall = state.monitor.counted?.shortfall { words?.more = shortfall }
     return words

@@ -73,7 +73,7 @@ extension Precondition {
     }
 
     fileprivate static let quorumQueue = QueueCheck { queue, _ in
-        queue.type == "quorum" ? nil : "only a quorum queue has members"
+        queue.type == .quorum ? nil : "only a quorum queue has members"
     }.need
 
     fileprivate static let nodeWithoutMember = QueueCheck { queue, state in
@@ -151,7 +151,8 @@ extension ConsoleState {
     ) -> [Effect] {
         guard !nodes.isEmpty else { return refuse("\(title): no node is available.") }
         return open(
-            Form(title, verb: verb, warning: warning, fields: [.choice("node", nodes)], at: now) { make($0[0].text) })
+            Form(title, verb: verb, warning: warning, fields: [.choice(.node, nodes)], at: now) { make($0[.node].text) }
+        )
     }
 
     /// The members that can be removed: a majority of the others is up. Otherwise the queue would stop, and would

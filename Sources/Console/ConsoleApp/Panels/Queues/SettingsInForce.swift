@@ -59,7 +59,9 @@ struct SettingsInForce {
             var entry = Entry(name: name, value: value, origin: "argument")
             if name.hasPrefix("x-") {
                 entry.flaw = flaw(of: String(name.dropFirst(2)), value, from: .argument, queue)
-            } else if ["classic", "quorum", "stream"].contains(where: { PolicyTable.rabbitMQ4.type($0, lacks: name) }) {
+            } else if [QueueType.classic, .quorum, .stream].contains(where: {
+                PolicyTable.rabbitMQ4.type($0, lacks: name)
+            }) {
                 entry.flaw = "the argument is called x-\(name)"
             }
             return entry

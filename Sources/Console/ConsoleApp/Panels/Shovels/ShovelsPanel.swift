@@ -5,14 +5,14 @@ import WarrenTerminal
 extension PanelID { static let shovels = PanelID(ShovelsPanel.self) }
 
 /// Every shovel, also one that is defined and does not run.
-struct ShovelsPanel: Panel {
+struct ShovelsPanel: ListPanel {
     static let title = PanelTitle(name: "shovels", tab: "Shovels", summary: "every shovel with its state")
     static let needs: [Precondition] = [.forwarding, .seesShovels]
     static let polls: Set<Resource> = [.list(.shovels)]
     static let hides = HiddenObjects.otherVhosts
     static let actions = PanelActions(both: [.restartShovel])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "shovel", ShovelRows.columns,
         emptyHint: "A parameter of the component shovel defines one: rabbitmqctl set_parameter shovel NAME '{…}'.",
         items: { $0.monitor[.shovels].page() }, ref: { $0.ref }, unlisted: { ObjectRef(.shovels, $0) },

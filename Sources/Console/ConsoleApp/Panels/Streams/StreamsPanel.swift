@@ -5,7 +5,7 @@ import WarrenTerminal
 extension PanelID { static let streams = PanelID(StreamsPanel.self) }
 
 /// Every stream, with its readers and publishers.
-struct StreamsPanel: Panel {
+struct StreamsPanel: ListPanel, BackgroundPanel {
     static let title = PanelTitle(name: "streams", tab: "Streams", summary: "every stream, with offsets and readers")
     static let needs: [Precondition] = [.streams]
     static let polls: Set<Resource> = [.list(.streams)]
@@ -13,7 +13,7 @@ struct StreamsPanel: Panel {
     static let noTarget = "no stream is selected"
     static let actions = PanelActions(both: [.readStream])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "stream", StreamRows.columns, items: { $0.monitor[.streams].page() }, ref: { .stream($0.queue.id) },
         unlisted: { .stream($0) },
         rows: { streams, state in streams.map { StreamRows.row($0, showsVhost: state.monitor.showsVhost) } })
@@ -57,7 +57,7 @@ extension PolledList<[StreamInfo]> {
 }
 
 extension EndpointCapabilities {
-    fileprivate var hasStreams: Bool { queueTypes.contains("stream") }
+    fileprivate var hasStreams: Bool { queueTypes.contains(.stream) }
 }
 
 extension Precondition {

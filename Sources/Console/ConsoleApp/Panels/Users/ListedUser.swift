@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenManagementModel
 import WarrenMonitor
 

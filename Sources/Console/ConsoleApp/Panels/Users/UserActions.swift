@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenTerminal
@@ -111,7 +112,7 @@ extension Mutation {
         var mutation = clear("user", Setting.ID(.user, name: name)) { endpoint throws(EndpointError) in
             let vhosts = try await ListedUser.read(endpoint, user: name).permissions.map(\.vhost)
             let connections = try await endpoint.everyConnection(vhost: nil).filter { $0.user === name }
-            let open = Figures.counted(connections.count, "open connection")
+            let open = connections.count.counting("open connection")
             let effects = try await SideEffects.read(.close(connections), at: endpoint)
             return BlastRadius(needsTypedName: isLogin, effects: effects) { age in
                 (isLogin ? ["This console is logged in as this user, and stops working at once."] : []) + [
@@ -148,11 +149,11 @@ extension Form {
 
     private static func userFields(_ known: ListedUser?, hasLimits: Bool) -> [Field] {
         let tags = EndpointUser.Tag.allCases.map(\.rawValue) + ["impersonator"]
-        let password = Field.secret("password")
-        return (known == nil ? [.text("name")] : []) + [
-            known?.hasPassword == true ? password.hint("empty keeps the password") : password, .secret("again"),
-            .flag("no password", known?.hasPassword == false).hint("for a user that logs in with a certificate"),
-            .text("tags", known?.tags.joined(separator: " ") ?? "").completing(.fixed(tags, areWords: true))
+        let password = Field.secret(.password)
+        return (known == nil ? [.text(.name)] : []) + [
+            known?.hasPassword == true ? password.hint("empty keeps the password") : password, .secret(.passwordAgain),
+            .flag(.noPassword, known?.hasPassword == false).hint("for a user that logs in with a certificate"),
+            .text(.tags, known?.tags.joined(separator: " ") ?? "").completing(.fixed(tags, areWords: true))
                 .hint("for the management API; an application needs none"),
         ] + (hasLimits ? LimitChanges.fields(ListedUser.limitNames, known?.limits ?? [:]) : [])
     }
@@ -160,26 +161,27 @@ extension Form {
     private static func userChange(_ fields: [Field], _ known: ListedUser?, taken: [String]) throws(Problem)
         -> UserChange
     {
-        let name = known?.name ?? fields[0].text
-        if known == nil { try check(newName: name, field: 0, of: "user", taken: taken) }
-        let first = known == nil ? 1 : 0
-        let (text, hasNone) = (fields[first].text, fields[first + 2].isOn)
+        let name = known?.name ?? fields[.name].text
+        if known == nil { try check(newName: name, field: .name, of: "user", taken: taken) }
+        let (text, hasNone) = (fields[.password].text, fields[.noPassword].isOn)
         let password: UserChange.Password
         if !text.isEmpty {
-            guard text == fields[first + 1].text else { throw Problem(first + 1, "type the same password again") }
+            guard text == fields[.passwordAgain].text else {
+                throw Problem(.passwordAgain, "type the same password again")
+            }
             guard !hasNone else {
-                throw Problem(first + 2, "a password is typed: switch this off, or remove the password")
+                throw Problem(.noPassword, "a password is typed: switch this off, or remove the password")
             }
             password = .new(text)
         } else if hasNone == (known?.hasPassword == false), known != nil {
             password = .kept
         } else {
-            guard hasNone else { throw Problem(first, "type a password, or switch on \"no password\"") }
+            guard hasNone else { throw Problem(.password, "type a password, or switch on \"no password\"") }
             password = .removed
         }
-        let tags = tags(fields[first + 3].text)
+        let tags = tags(fields[.tags].text)
         return UserChange(
             name: name, isNew: known == nil, password: password, tags: tags, keepsTags: tags == known?.tags,
-            limits: try LimitChanges(fields, of: name, known: known?.limits ?? [:]))
+            limits: try LimitChanges(fields, ListedUser.limitNames, of: name, known: known?.limits ?? [:]))
     }
 }

@@ -1,17 +1,18 @@
+import WarrenChanges
 import WarrenManagementModel
 import WarrenMonitor
 
 extension PanelID { static let users = PanelID(UsersPanel.self) }
 
 /// Every user, with tags and limits.
-struct UsersPanel: Panel {
+struct UsersPanel: ListPanel {
     static let title = PanelTitle(name: "users", tab: "Users", summary: "users: passwords, tags and limits")
     static let needs: [Precondition] = [.tag(.administrator)]
     static let polls: Set<Resource> = [.list(.users), .list(.channels)]
     static let isPerVhost = false
     static let actions = PanelActions(both: [.editUser, .userPermissions, .deleteUser], list: [.addUser])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "user", userColumns + ListedUser.fields, items: { $0.monitor[.users].page() }, ref: { .user($0.name) },
         unlisted: { _ in nil },
         rows: { users, state in users.map { row($0, isLogin: $0.name === state.monitor.capabilities?.user?.name) } })
@@ -34,18 +35,18 @@ struct UsersPanel: Panel {
         return detail
     }
 
-    static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings {
+    static func relatedObjects(_ ref: ObjectRef, _ state: ConsoleState) -> RelatedObjects {
         let (channels, name) = (state.monitor.channels, ref.id.name)
         let scope = [
             state.pageRequest.vhost.map { " in \($0)" },
             channels.value.flatMap { $0.isWhole ? nil : " among \(Figures.exact($0.items.count)) loaded" },
         ]
-        let own = Surroundings.List(
+        let own = RelatedObjects.List(
             "Channels of \(name)" + scope.compactMap { $0 }.joined(),
             (channels.value?.items ?? []).filter { $0.user === name }, ChannelRows.columns,
             empty: channels.absence
                 ?? (state.monitor.areStatisticsOff ? "Unknown: statistics are off." : "None is open."))
-        return Surroundings(lists: [own])
+        return RelatedObjects(lists: [own])
     }
 }
 

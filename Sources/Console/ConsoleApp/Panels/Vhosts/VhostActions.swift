@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenTerminal
@@ -99,10 +100,10 @@ extension BlastRadius {
         let messages = vhost.info.messages ?? (queues == 0 ? 0 : nil)
         return BlastRadius(lostMessages: messages, needsTypedName: true) { age in
             [
-                "\(Figures.counted(queues, "queue")) with \(messages.map(Figures.messages) ?? "an unknown number of messages") "
+                "\(queues.counting("queue")) with \(messages.map(Figures.messages) ?? "an unknown number of messages") "
                     + "will be deleted (\(age)).",
-                "\(Figures.counted(connections, "connection")) will be closed.",
-                "Also deleted: \(Figures.counted(exchanges, "exchange")), its policies, limits and parameters (\(settings))"
+                "\(connections.counting("connection")) will be closed.",
+                "Also deleted: \(exchanges.counting("exchange")), its policies, limits and parameters (\(settings))"
                     + (users.isEmpty ? "." : ", and the permissions of \(Figures.some(users))."),
                 "This cannot be undone.",
             ]
@@ -118,18 +119,19 @@ extension Form {
         let broker = state.monitor.capabilities
         let taken = state.monitor[.listedVhosts].value?.map(\.info.name) ?? []
         let describes = known == nil || broker?.changesVhostDescriptions != false
-        var fields: [Field] = known == nil ? [.text("name")] : []
+        var fields: [Field] = known == nil ? [.text(.name)] : []
         if describes {
-            fields.append(.text("description", known?.info.description ?? ""))
+            fields.append(.text(.description, known?.info.description ?? ""))
             fields.append(
-                .text("tags", known?.info.tags?.joined(separator: " ") ?? "").hint("words with spaces between them"))
+                .text(.tags, known?.info.tags?.joined(separator: " ") ?? "").hint("words with spaces between them"))
         }
         if let broker, broker.hasDefaultQueueType {
             // A type that is set cannot be removed over HTTP, only replaced.
             let type = known?.info.defaultQueueType
-            let others = broker.queueTypes.contains(type ?? "") ? [] : [type ?? brokersDefault]
+            let types = broker.queueTypes.map(\.rawValue)
+            let others = types.contains(type ?? "") ? [] : [type ?? brokersDefault]
             fields.append(
-                .choice("queue type", others + broker.queueTypes, type)
+                .choice(.queueType, others + types, type)
                     .hint("for queues that are declared without a type from now on"))
         }
         return Form(
@@ -137,13 +139,13 @@ extension Form {
             warning: describes ? nil : "\(broker?.productTitle ?? "") cannot change a description or tags.",
             fields: fields + LimitChanges.fields(ListedVhost.limitNames, known?.limits ?? [:]), at: state.now
         ) { fields throws(Problem) in
-            func text(_ label: String) -> String? { fields.first { $0.label == label }?.text }
-            let name = known?.info.name ?? fields[0].text
-            if known == nil { try check(newName: name, field: 0, of: "vhost", taken: taken) }
+            let name = known?.info.name ?? fields[.name].text
+            if known == nil { try check(newName: name, field: .name, of: "vhost", taken: taken) }
             let metadata = VhostMetadata(
-                name: name, description: text("description") ?? "", tags: tags(text("tags") ?? ""),
-                defaultQueueType: text("queue type").flatMap { $0 == brokersDefault ? nil : $0 })
-            let limits = try LimitChanges(fields, of: name, known: known?.limits ?? [:])
+                name: name, description: fields[.description].text, tags: tags(fields[.tags].text),
+                defaultQueueType: ["", brokersDefault].contains(fields[.queueType].text) ? nil : fields[.queueType].text
+            )
+            let limits = try LimitChanges(fields, ListedVhost.limitNames, of: name, known: known?.limits ?? [:])
             // What the user has not changed is not written: another administrator may have changed it meanwhile.
             let shown = known.map {
                 VhostMetadata(

@@ -1,22 +1,23 @@
+import WarrenChanges
 import WarrenManagementModel
 import WarrenMonitor
 
 extension PanelID { static let vhosts = PanelID(VhostsPanel.self) }
 
 /// Every vhost, with its limits and its default queue type.
-struct VhostsPanel: Panel {
+struct VhostsPanel: ListPanel {
     static let title = PanelTitle(
         name: "vhosts", tab: "Vhosts", summary: "virtual hosts: limits and default queue type")
     static let polls: Set<Resource> = [.list(.listedVhosts)]
     static let isPerVhost = false
     static let actions = PanelActions(both: [.editVhost, .deleteVhost], list: [.addVhost])
 
-    static let listing: Listing? = Listing(
+    static let listing = Listing(
         "vhost", vhostColumns, items: { $0.monitor[.listedVhosts].page() }, ref: { .vhost($0.info.name) },
         unlisted: { _ in nil },
         rows: { vhosts, _ in vhosts.map(row) })
 
-    static func surroundings(_ ref: ObjectRef, _ state: ConsoleState) -> Surroundings {
+    static func relatedObjects(_ ref: ObjectRef, _ state: ConsoleState) -> RelatedObjects {
         .queues("Queues in \(ref.id.name)", state) { $0.vhost === ref.id.name }
     }
 

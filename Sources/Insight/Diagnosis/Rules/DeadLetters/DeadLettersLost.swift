@@ -30,7 +30,7 @@ struct DeadLettersLost: Rule {
             let deliveries = queue.history.map(\.firstDeliveries).rate(over: min(lasted, facts.windows[2]))
             let cause = Self(
                 perSecond: rate, deliveriesPerSecond: max(rate, deliveries),
-                deliveryLimit: isAtLimit && queue.record.type == "quorum" ? limit : nil, fate: fate)
+                deliveryLimit: isAtLimit && queue.record.type == .quorum ? limit : nil, fate: fate)
             let isDeliberate =
                 fate == .noExchange && cause.deliveryLimit == nil && rate < deliberateShare * cause.deliveriesPerSecond
             let severity: Problem.Severity = isDeliberate && !facts.troubled.contains(queue.object) ? .info : .critical

@@ -37,7 +37,7 @@ struct QueuesBox: BoxView {
         }
         let shown = slots.compactMap { slot in queues.first { $0.id == slot.ref.id } }
         var columns: [BoxColumn<QueueRow>] = [
-            .text("TYPE", need: 4) { ($0.queue.mirrors?.isEmpty == false ? "mirrored" : $0.queue.type ?? "", .dim) },
+            .text("TYPE", need: 4) { ($0.queue.shownType?.rawValue ?? "", .dim) },
             .number("READY", need: 0) { (Figures.count($0.queue.messagesReady), $0.severity.role) },
         ]
         if shown.contains(where: { $0.fill != nil }) {

@@ -1,0 +1,44 @@
+import WarrenChanges
+import WarrenManagementModel
+import WarrenMessagesModel
+
+extension StatusMessage {
+    /// Moves were killed before they ended.
+    static func interrupted(_ moves: [ActionRecord]) -> StatusMessage {
+        StatusMessage(outcome: .failed, text: moves.map(\.interruption).joined(separator: "; "))
+    }
+
+    /// A change is under way.
+    static func pending(_ mutation: Mutation) -> StatusMessage {
+        StatusMessage(outcome: .pending, text: "\(mutation.words.inProgress) \(mutation.words.title) …")
+    }
+
+    /// A change has ended. It says "accepted" unless the broker said more.
+    static func finished(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>) -> StatusMessage {
+        let what = "\(mutation.words.verb) \(mutation.words.title)"
+        switch result {
+        case .success(.removed(let removed)):
+            return StatusMessage(outcome: .accepted, text: "\(what): \(Figures.messages(removed)) deleted")
+        case .success(.returned(let count, let atRisk)):
+            let text = "\(what): \(Figures.messages(count)) put back" + (atRisk.map { "; " + $0.clause } ?? "")
+            return StatusMessage(outcome: atRisk == nil ? .accepted : .warning, text: text)
+        case .success(.compared(let comparison)):
+            return StatusMessage(outcome: .accepted, text: "\(what): \(comparison.summary)")
+        case .success(.published(routed: true)):
+            return StatusMessage(outcome: .accepted, text: "\(what): routed to at least one queue")
+        case .success(.published(routed: false)):
+            return StatusMessage(outcome: .failed, text: "\(what): unroutable, the message was dropped")
+        case .success(.moved(let tally, let order)):
+            let deleted = mutation.removes != nil && tally.problem == nil
+            return StatusMessage(
+                outcome: deleted ? .accepted : tally.outcome,
+                text: "\(what): \(tally.words(order))\(deleted ? "; the queue is deleted" : "")")
+        case .success(.accepted):
+            return StatusMessage(outcome: .accepted, text: "\(what): accepted")
+        case .failure(let error) where error.leavesResultUnknown && !mutation.onlyReads:
+            return StatusMessage(outcome: .failed, text: "\(what): result unknown: \(error.message)")
+        case .failure(let error):
+            return StatusMessage(outcome: .failed, text: "\(what): \(error.message)")
+        }
+    }
+}

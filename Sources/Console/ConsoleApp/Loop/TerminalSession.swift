@@ -1,0 +1,94 @@
+import Foundation
+import WarrenConfig
+import WarrenTerminal
+
+/// The user's side of a console, with the effects that need no broker: terminal, clipboard and working directory.
+struct TerminalSession {
+    let screen: Screen
+    let mailbox: Mailbox<ConsoleEvent>
+
+    /// The event for an input. The caller handles a signal to end.
+    func event(for input: InputEvent) -> ConsoleEvent {
+        switch input {
+        case .key(let key): .key(key)
+        case .paste(let text): .paste(text)
+        case .mouse(let mouse): .mouse(mouse)
+        case .resize(let size): .resize(size)
+        case .suspend: .suspendAsked
+        case .resumed, .terminate: .resize(screen.size)
+        }
+    }
+
+    /// Carries out an effect if it is one of these.
+    func run(_ effect: Effect) {
+        switch effect {
+        case .copy(let text): copy(text)
+        case .export(let table): export(table)
+        case .save(let past): past.write(mailbox)
+        case .redraw: screen.redraw()
+        case .suspend:
+            screen.suspend()
+            mailbox.post(.resize(screen.size))
+        default: break
+        }
+    }
+
+    /// Writes a table to a new file; an old one is never overwritten.
+    private func export(_ table: TableExport) {
+        let mailbox = mailbox
+        Task {
+            let stamp = Date().formatted(.iso8601.dateSeparator(.omitted).timeSeparator(.omitted))
+            let name = "warren-\(table.name)-\(stamp).csv"
+            let path = URL(filePath: name).path(percentEncoded: false)
+            do {
+                try Data(table.text.utf8).write(to: URL(filePath: name), options: .withoutOverwriting)
+                try FileManager.default.setAttributes([.posixPermissions: 0o600], ofItemAtPath: path)
+                let rows = table.rows.count == 1 ? "1 row" : "\(Figures.exact(table.rows.count)) rows"
+                mailbox.post(.done("\(rows) written to \(path)"))
+            } catch {
+                mailbox.post(.trouble("\(path) could not be written: \(error.systemReason)"))
+            }
+        }
+    }
+
+    /// Copies a text to the clipboard, and posts what became of the text.
+    private func copy(_ text: String) {
+        let (mailbox, environment) = (mailbox, ProcessInfo.processInfo.environment)
+        // By default tmux drops a program's request to the terminal, so tmux itself is asked.
+        if environment["TMUX"]?.isEmpty == false {
+            Task { mailbox.post(await Self.copyThroughTmux(text)) }
+            return
+        }
+        switch screen.copy(text) {
+        case .sent: mailbox.post(.done("copied \(text.brief)"))
+        case .sentToMultiplexer:
+            mailbox.post(.trouble("\(text.brief) may not be copied: a tmux on the way needs 'set -s set-clipboard on'"))
+        case .impossible: mailbox.post(.trouble("not copied: this terminal has no clipboard for programs"))
+        }
+    }
+
+    private static func copyThroughTmux(_ text: String) async -> ConsoleEvent {
+        @Sendable func tmux(_ words: [String], input: String = "") async throws(UserCommand.Failure) -> String {
+            let output = try await UserCommand(words: ["tmux"] + words, limit: .seconds(30), input: input).run()
+            return String(decoding: output, as: UTF8.self).trimmingCharacters(in: .newlines)
+        }
+        do throws(UserCommand.Failure) {
+            _ = try await tmux(["load-buffer", "-w", "-"], input: text)
+            // `load-buffer -w` succeeds also if no clipboard is reached. That takes a terminal with the capability Ms.
+            let client = try await tmux(["display-message", "-p", "#{client_name}"])
+            let capabilities = client.isEmpty ? "" : try await tmux(["show-messages", "-T", "-t", client])
+            return capabilities.contains(" Ms: (string)")
+                ? .done("copied \(text.brief)")
+                : .trouble("\(text.brief) is only in tmux's paste buffer: tmux knows no clipboard of this terminal")
+        } catch {
+            return .trouble("not copied: tmux \(error.reason)")
+        }
+    }
+}
+
+extension String {
+    /// What to call a text that is copied.
+    fileprivate var brief: String {
+        utf8.count > 255 || contains(where: \.isNewline) ? "a text of \(Figures.exact(utf8.count)) bytes" : self
+    }
+}

@@ -1,0 +1,18 @@
+/// Names a field of a form, so that no code depends on its place or reads its label.
+package struct FieldKey: Hashable, Sendable {
+    /// What the form shows before the field.
+    package let label: String
+
+    package init(_ label: String) { self.label = label }
+}
+
+/// A field of any kind of form.
+package protocol FormField: Sendable {
+    var key: FieldKey { get }
+    init(missing key: FieldKey)
+}
+
+extension Array where Element: FormField {
+    /// The field of a key. One that the form leaves out, such as the name of an object that is edited, is empty and off.
+    package subscript(key: FieldKey) -> Element { first { $0.key == key } ?? Element(missing: key) }
+}

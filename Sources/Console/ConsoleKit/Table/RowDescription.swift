@@ -1,0 +1,31 @@
+package import WarrenTerminal
+
+/// The explanation of a row for the user.
+package struct RowDescription: Hashable {
+    package var text: String
+    /// A second sentence, shown if there is room.
+    package var more: String?
+    package var role: ThemeRole
+
+    package init(text: String, more: String? = nil, role: ThemeRole) {
+        (self.text, self.more, self.role) = (text, more, role)
+    }
+
+    /// Draws as much of the text as an area holds.
+    package func draw(in area: Rect, _ canvas: inout Canvas) {
+        for (row, line) in zip(area.row..<area.endRow, lines(width: area.columns, limit: area.rows)) {
+            canvas.put(line, role, column: area.column, row: row)
+        }
+    }
+
+    /// The text in at most `limit` lines; the second sentence only if it fits completely.
+    package func lines(width: Int, limit: Int) -> [String] {
+        if let more {
+            let all = TextWidth.wrap(text + " " + more, width, limit: limit + 1)
+            if all.count <= limit { return all }
+        }
+        let lines = TextWidth.wrap(text, width, limit: limit + 1)
+        guard lines.count > limit, limit > 0 else { return lines }
+        return lines.prefix(limit - 1) + [TextWidth.cutEnd(lines[limit - 1] + " …", width)]
+    }
+}

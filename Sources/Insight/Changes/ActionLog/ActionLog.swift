@@ -1,0 +1,72 @@
+package import Foundation
+import WarrenPOSIX
+
+/// The file every change is appended to, one JSON object a line, readable by its owner only.
+package struct ActionLog: Sendable {
+    package var file: URL
+
+    /// A log in a file; the file and its folder are made with the first line.
+    package init(file: URL) { self.file = file }
+
+    /// `$XDG_STATE_HOME/warren/actions.jsonl`, by default under `~/.local/state`
+    /// (https://specifications.freedesktop.org/basedir-spec/latest/).
+    package static func standard(environment: [String: String]) -> ActionLog {
+        let home = environment["HOME"].map { URL(filePath: $0) } ?? FileManager.default.homeDirectoryForCurrentUser
+        let state = environment["XDG_STATE_HOME"].flatMap { $0.hasPrefix("/") ? URL(filePath: $0) : nil }
+        let folder = state ?? home.appending(path: ".local/state")
+        return ActionLog(file: folder.appending(path: "warren/actions.jsonl"))
+    }
+
+    /// Appends one line.
+    package func append(_ record: ActionRecord) throws { try file.appendLines([record], called: "the action log") }
+
+    /// Moves whose process was killed and that were not reported yet. Each gets an end in the log, so that it is
+    /// reported only once. Call this before this process moves anything.
+    package func claimInterruptedMoves() throws -> [ActionRecord] {
+        let path = file.path(percentEncoded: false)
+        guard FileManager.default.fileExists(atPath: path) else { return [] }
+        let handle = try FileHandle(forReadingFrom: file)
+        defer { try? handle.close() }
+        // Read only the newest lines: a move that began before them was reported earlier.
+        let size = try handle.seekToEnd()
+        try handle.seek(toOffset: size - min(size, Self.readBytes))
+        let text = try handle.readToEnd() ?? Data()
+        var open: [ActionRecord] = []
+        for line in text.split(separator: UInt8(ascii: "\n")) {
+            // The first line may be cut, and other versions write other fields.
+            guard let record = try? JSONDecoder().decode(ActionRecord.self, from: line), record.isMove else { continue }
+            open.removeAll { $0.process == record.process }
+            if record.outcome == .requested { open.append(record) }
+        }
+        // This process has begun no move yet, so a move with its id belongs to an earlier process. In a container the
+        // id is always the same.
+        let interrupted = open.filter { $0.process == getpid() || (kill($0.process, 0) != 0 && errno == ESRCH) }
+        for record in interrupted { try append(record.interrupted(at: Date())) }
+        return interrupted
+    }
+
+    private static let readBytes: UInt64 = 1 << 20
+}
+
+extension URL {
+    /// Appends JSON lines to a file that only its owner may read, and returns the file's size. One `write` in append
+    /// mode, so that lines of several consoles do not mix.
+    @discardableResult
+    package func appendLines(_ lines: [some Encodable], called name: String) throws -> Int {
+        let path = path(percentEncoded: false)
+        func failure(_ what: String) -> CocoaError {
+            let text = "cannot \(what) \(name) \(path): \(String(cString: strerror(errno)))"
+            return CocoaError(.fileWriteUnknown, userInfo: [NSFilePathErrorKey: path, NSLocalizedDescriptionKey: text])
+        }
+        try FileManager.default.createDirectory(
+            at: deletingLastPathComponent(), withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        let data = try lines.flatMap { try encoder.encode($0) + [UInt8(ascii: "\n")] }
+        let descriptor = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else { throw failure("open") }
+        defer { close(descriptor) }
+        guard write(descriptor, data, data.count) == data.count else { throw failure("write") }
+        return Int(lseek(descriptor, 0, SEEK_CUR))
+    }
+}

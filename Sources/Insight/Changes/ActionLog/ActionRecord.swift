@@ -1,0 +1,70 @@
+package import Foundation
+package import WarrenManagementModel
+
+/// One line of the action log: a change and its result.
+package struct ActionRecord: Codable, Hashable, Sendable {
+    /// The state of a change.
+    package enum Outcome: String, Codable, Sendable {
+        /// About to be sent to the broker.
+        case requested
+        /// The broker accepted it.
+        case accepted
+        /// It did not happen.
+        case failed
+        /// No answer came: it may have happened.
+        case unknown
+    }
+
+    /// When, by the wall clock, ISO 8601 with fractions of a second, UTC.
+    package var time: String
+    /// The address of the endpoint, without user and password.
+    package var endpoint: String
+    /// "declare", "purge", "delete", "bind", "publish to" …
+    package var action: String
+    /// The kind of object: "queue", "exchange", "binding", "policy" …
+    package var kind: String
+    /// The object's vhost; empty for a connection.
+    package var vhost: String
+    /// The object's name; of a binding, its destination's.
+    package var name: String
+    /// Details of the change, such as the settings of a declaration, the conditions of a deletion, or the routing key
+    /// of a binding.
+    package var settings: [String: JSONValue]
+    /// Id of the process that made the change.
+    package var process: Int32
+    /// The state of the change.
+    package var outcome: Outcome
+    /// How many messages were removed, read or moved, if the broker reported it.
+    package var count: Int?
+    /// Why it did not happen.
+    package var error: String?
+    /// The messages that the broker may have dropped because of it, and where their copy is.
+    package var atRisk: [String]?
+
+    /// The record of a change about to be sent.
+    package init(
+        action: String, kind: String, target: ObjectID, settings: [String: JSONValue], endpoint: String, time: Date
+    ) {
+        (self.action, self.kind, vhost, name) = (action, kind, target.vhost, target.name)
+        (self.settings, self.endpoint, self.time) = (settings, endpoint, Self.text(of: time))
+        (process, outcome) = (ProcessInfo.processInfo.processIdentifier, .requested)
+    }
+
+    private static func text(of time: Date) -> String {
+        time.formatted(
+            .iso8601.year().month().day().timeZone(separator: .omitted)
+                .time(includingFractionalSeconds: true))
+    }
+
+    /// Whether messages may be at two places if it is killed: a move, a restore, or a save that takes them.
+    var isMove: Bool { settings["keeps"] == .bool(false) }
+
+    /// The end record of a change whose process was killed.
+    package func interrupted(at time: Date) -> ActionRecord {
+        var end = self
+        end.time = Self.text(of: time)
+        end.outcome = .unknown
+        end.error = "the console ended before the change finished"
+        return end
+    }
+}

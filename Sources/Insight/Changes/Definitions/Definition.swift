@@ -1,0 +1,263 @@
+package import WarrenManagementModel
+
+/// One item of definitions, in a form that is equal on all brokers if the item means the same.
+package struct Definition: Hashable, Sendable {
+    /// The kinds, in the order of a list of differences.
+    package enum Kind: Int, Hashable, Sendable {
+        case vhost, vhostSetting, user, userLimit, permission, topicPermission, globalParameter, parameter, policy,
+            operatorPolicy, exchange, queue, binding
+
+        package var noun: String {
+            switch self {
+            case .vhostSetting: "vhost setting"
+            case .userLimit: "user limit"
+            case .topicPermission: "topic permission"
+            case .globalParameter: "global parameter"
+            case .operatorPolicy: "operator policy"
+            default: "\(self)"
+            }
+        }
+    }
+
+    /// Two items with the same ID are the same object.
+    package struct ID: Hashable, Sendable, Comparable {
+        package let kind: Kind
+        /// Empty for an item of the whole broker.
+        package let vhost: String
+        /// One name, or several: those of a user and an exchange, or all that makes a binding.
+        package let names: [String]
+
+        package init(_ kind: Kind, _ vhost: String?, _ names: String...) {
+            (self.kind, self.vhost, self.names) = (kind, vhost ?? "", names)
+        }
+
+        package static func == (left: ID, right: ID) -> Bool {
+            left.kind == right.kind && left.vhost === right.vhost && left.names.elementsEqual(right.names) { $0 === $1 }
+        }
+
+        package static func < (left: ID, right: ID) -> Bool {
+            guard left.kind == right.kind, left.vhost === right.vhost else {
+                return (left.kind.rawValue, left.vhost.exact) < (right.kind.rawValue, right.vhost.exact)
+            }
+            return left.names.lexicographicallyPrecedes(right.names) { $0.exact < $1.exact }
+        }
+    }
+
+    /// The item as it is sent.
+    package enum Content: Hashable, Sendable {
+        case setting(Setting)
+        case parameter(ParameterInfo)
+        case policy(BrokerDefinitions.Policy)
+        case exchange(BrokerDefinitions.Declaration)
+        case queue(BrokerDefinitions.Declaration)
+        case binding(BrokerDefinitions.Binding)
+    }
+
+    package let id: ID
+    /// What is compared. A field with its default value is left out.
+    package var fields: [String: JSONValue]
+    package var content: Content
+
+    package init(_ id: ID, _ fields: [String: JSONValue?], _ content: Content) {
+        (self.id, self.fields, self.content) = (id, fields.compactMapValues { $0 }, content)
+    }
+
+    /// Its name for a person.
+    package var title: String {
+        switch content {
+        case .binding(let binding):
+            let key = binding.routingKey.isEmpty ? "" : " key \(binding.routingKey)"
+            let arguments = binding.arguments.isEmpty ? "" : " \(JSONValue.object(binding.arguments).hidingPasswords)"
+            let kind = binding.destinationType == .exchange ? "exchange " : ""
+            return "\(binding.source) → \(kind)\(binding.destination)\(key)\(arguments)"
+        default: return id.kind == .vhost ? id.vhost : id.names.joined(separator: " ")
+        }
+    }
+
+    /// The user that it is, or belongs to.
+    package var user: String? {
+        [.user, .userLimit, .permission, .topicPermission].contains(id.kind) ? id.names.first : nil
+    }
+}
+
+extension BrokerDefinitions {
+    /// Global parameters that name one cluster or that it writes itself. An import would give two clusters one identity.
+    private static let ownParameters = [
+        GlobalParameter.clusterName, "internal_cluster_id", "cluster_tags", "imported_definition_hash_value",
+    ]
+
+    /// Whether they were exported from one vhost, whose items do not name it.
+    var areOfOneVhost: Bool { vhostsOfItems.contains(nil) }
+
+    /// The vhost of each queue, exchange, binding, policy and parameter.
+    var vhostsOfItems: [String?] {
+        [queues, exchanges].flatMap { $0 ?? [] }.map(\.vhost) + (bindings ?? []).map(\.vhost)
+            + (policies ?? []).map(\.vhost) + (parameters ?? []).map(\.vhost)
+    }
+
+    /// Whether they have the list of a kind. A file without it says nothing about such items.
+    package func has(_ kind: Definition.Kind) -> Bool {
+        switch kind {
+        case .vhost, .vhostSetting: vhosts != nil
+        case .user, .userLimit: users != nil
+        case .permission: permissions != nil
+        case .topicPermission: topicPermissions != nil
+        case .globalParameter: globalParameters != nil
+        case .parameter, .operatorPolicy: parameters != nil
+        case .policy: policies != nil
+        case .exchange: exchanges != nil
+        case .queue: queues != nil
+        case .binding: bindings != nil
+        }
+    }
+
+    /// The items by their IDs; of two with the same ID the last one. `vhost` replaces the vhost of the topology.
+    package func items(in vhost: String? = nil) -> [Definition.ID: Definition] {
+        var all = (vhosts ?? []).flatMap(Definition.of) + (users ?? []).flatMap { Definition.of(withAlgorithm($0)) }
+        all += (permissions ?? []).map(Definition.of) + (topicPermissions ?? []).map(Definition.of)
+        all += (globalParameters ?? []).filter { !Self.ownParameters.contains($0.name) }.map(Definition.of)
+        all += (parameters ?? []).flatMap { Definition.of($0, in: vhost ?? $0.vhost) }
+        all += (policies ?? []).map { Definition.of($0, in: vhost ?? $0.vhost) }
+        all += (exchanges ?? []).filter { !$0.isReserved }.map { Definition.of(exchange: $0, in: vhost ?? $0.vhost) }
+        all += (queues ?? []).filter { !$0.isReserved }.map { Definition.of(queue: $0, in: vhost ?? $0.vhost) }
+        all += (bindings ?? []).filter {
+            !$0.source.isEmpty && !($0.destinationType == .queue && $0.destination.hasPrefix("amq."))
+        }.map { Definition.of($0, in: vhost ?? $0.vhost) }
+        return Dictionary(all.map { ($0.id, $0) }) { $1 }
+    }
+
+    /// Before 3.6 RabbitMQ had only MD5, and did not name it (RabbitMQ, "Credentials and Passwords").
+    private func withAlgorithm(_ user: UserInfo) -> UserInfo {
+        let version = rabbitVersion?.split(separator: ".").compactMap { Int($0) } ?? []
+        guard user.hashingAlgorithm == nil, version.count >= 2, version.lexicographicallyPrecedes([3, 6]) else {
+            return user
+        }
+        var user = user
+        user.hashingAlgorithm = "rabbit_password_hashing_md5"
+        return user
+    }
+}
+
+extension Definition {
+    /// The names of the settings of a vhost, besides its limits.
+    static let (description, tags, defaultQueueType) = ("description", "tags", "default queue type")
+
+    /// Each setting is an item of its own, so that a file with only the vhost's name removes none.
+    fileprivate static func of(_ vhost: VhostMetadata) -> [Definition] {
+        let settings: [(String, JSONValue?)] = [
+            (description, vhost.description.isEmpty ? nil : .string(vhost.description)), (tags, words(vhost.tags)),
+            (
+                defaultQueueType,
+                vhost.defaultQueueType == "classic" ? nil : vhost.defaultQueueType.map(JSONValue.string)
+            ),
+        ]
+        return [Definition(ID(.vhost, vhost.name), [:], .setting(.vhost(vhost)))]
+            + settings.filter { $1 != nil }.map {
+                Definition(ID(.vhostSetting, vhost.name, $0), ["value": $1], .setting(.vhost(vhost)))
+            }
+    }
+
+    /// A hash is no field: it is salted, so the same password has another hash on every broker.
+    fileprivate static func of(_ user: UserInfo) -> [Definition] {
+        let hasPassword = user.password != nil || !user.passwordHash.isEmpty
+        let fields = ["tags": words(user.tags), "login": hasPassword ? "with a password" : "without a password"]
+        return [Definition(ID(.user, nil, user.name), fields, .setting(.user(user)))]
+            + user.limits.sorted { $0.key < $1.key }.filter { $0.value >= 0 }.map { name, value in
+                let limit = LimitInfo(owner: user.name, name: name, value: value)
+                return Definition(
+                    ID(.userLimit, nil, user.name, name), ["value": .integer(value)], .setting(.userLimit(limit)))
+            }
+    }
+
+    fileprivate static func of(_ may: PermissionInfo) -> Definition {
+        let fields: [String: JSONValue] = [
+            "configure": .string(may.configure), "write": .string(may.write), "read": .string(may.read),
+        ]
+        return Definition(ID(.permission, may.vhost, may.user), fields, .setting(.permission(may)))
+    }
+
+    fileprivate static func of(_ may: TopicPermissionInfo) -> Definition {
+        Definition(
+            ID(.topicPermission, may.vhost, may.user, may.exchange),
+            ["write": .string(may.write), "read": .string(may.read)], .setting(.topicPermission(may)))
+    }
+
+    fileprivate static func of(_ parameter: GlobalParameter) -> Definition {
+        // The name of the field decides whether its value is hidden.
+        let field = JSONValue.isSecret(parameter.name) ? "secret" : "value"
+        return Definition(
+            ID(.globalParameter, nil, parameter.name), [field: parameter.value], .setting(.globalParameter(parameter)))
+    }
+
+    /// The limits of a vhost and operator policies are parameters in definitions.
+    fileprivate static func of(_ parameter: ParameterInfo, in vhost: String?) -> [Definition] {
+        var parameter = parameter
+        parameter.vhost = vhost
+        guard let settings = try? parameter.settings(in: vhost ?? "") else {
+            let fields = if case .object(let fields) = parameter.value { fields } else { ["value": parameter.value] }
+            return [
+                Definition(ID(.parameter, vhost, parameter.component, parameter.name), fields, .parameter(parameter))
+            ]
+        }
+        return settings.vhostLimits.filter { $0.value >= 0 }.map { limit in
+            Definition(
+                ID(.vhostSetting, vhost, limit.name), ["value": .integer(limit.value)], .setting(.vhostLimit(limit)))
+        }
+            + settings.operatorPolicies.map { policy in
+                let fields = of(BrokerDefinitions.Policy(policy), in: vhost).fields
+                return Definition(ID(.operatorPolicy, vhost, policy.name), fields, .setting(.operatorPolicy(policy)))
+            }
+    }
+
+    fileprivate static func of(_ policy: BrokerDefinitions.Policy, in vhost: String?) -> Definition {
+        var policy = policy
+        // LavinMQ imports no policy without these fields.
+        (policy.vhost, policy.appliesTo, policy.priority) = (vhost, policy.appliesTo ?? "all", policy.priority ?? 0)
+        let own: [String: JSONValue?] = [
+            "pattern": .string(policy.pattern), "apply-to": policy.appliesTo.map(JSONValue.string),
+            "priority": policy.priority.map(JSONValue.integer),
+        ]
+        return Definition(
+            ID(.policy, vhost, policy.name), own.merging(policy.definition) { own, _ in own }, .policy(policy))
+    }
+
+    fileprivate static func of(exchange: BrokerDefinitions.Declaration, in vhost: String?) -> Definition {
+        var exchange = exchange
+        (exchange.vhost, exchange.internal) = (vhost, exchange.internal ?? false)
+        return Definition(ID(.exchange, vhost, exchange.name), fields(exchange), .exchange(exchange))
+    }
+
+    fileprivate static func of(queue: BrokerDefinitions.Declaration, in vhost: String?) -> Definition {
+        var queue = queue
+        queue.vhost = vhost
+        var compared = queue
+        (compared.type, compared.arguments["x-queue-type"]) = (queue.queueType, nil)
+        return Definition(ID(.queue, vhost, queue.name), fields(compared), .queue(queue))
+    }
+
+    fileprivate static func of(_ binding: BrokerDefinitions.Binding, in vhost: String?) -> Definition {
+        var binding = binding
+        binding.vhost = vhost
+        let id = ID(
+            .binding, vhost, binding.source, binding.destination, binding.destinationType.rawValue, binding.routingKey,
+            binding.arguments.isEmpty ? "" : JSONValue.object(binding.arguments).json)
+        return Definition(id, [:], .binding(binding))
+    }
+
+    private static func fields(_ declaration: BrokerDefinitions.Declaration) -> [String: JSONValue?] {
+        var fields: [String: JSONValue?] = [
+            "type": declaration.type.map(JSONValue.string), "durable": declaration.durable ? nil : .bool(false),
+            "auto-delete": declaration.autoDelete ? .bool(true) : nil,
+            "internal": declaration.internal == true ? .bool(true) : nil,
+        ]
+        for (name, value) in declaration.arguments.sorted(by: { $0.key < $1.key }) {
+            fields[fields.keys.contains(name) ? "argument \(name)" : name] = value
+        }
+        return fields
+    }
+
+    /// Tags in one order; nil for none.
+    private static func words(_ tags: [String]) -> JSONValue? {
+        tags.isEmpty ? nil : .string(Set(tags).sorted().joined(separator: " "))
+    }
+}

@@ -1,0 +1,191 @@
+import WarrenBasics
+package import WarrenManagementModel
+import WarrenTerminal
+
+/// The differences between a broker and a source of definitions. An import sends these differences and nothing else.
+package struct DefinitionsComparison: Hashable, Sendable {
+    /// What is compared.
+    package struct Request: Hashable, Sendable {
+        package let source: DefinitionsSource
+        package let vhost: String?
+        package let takesPasswords: Bool
+
+        /// Compares only one vhost if `vhost` names one. Hashes are salted, so users that both sides have keep their
+        /// passwords; with `takesPasswords` another hash is a difference.
+        package init(source: DefinitionsSource, vhost: String?, takesPasswords: Bool) {
+            (self.source, self.vhost, self.takesPasswords) = (source, vhost, takesPasswords)
+        }
+
+        /// The request that checks an import. The broker has salted a plain password, so its hash differs again.
+        package var afterImport: Request { Request(source: source, vhost: vhost, takesPasswords: false) }
+
+        /// Reads the broker and compares it. Throws `EndpointError.notBegun` if the source does not fit `vhost`.
+        package func compare(with endpoint: any Inspecting) async throws(EndpointError) -> DefinitionsComparison {
+            try DefinitionsComparison(self, try await .read(endpoint), broker: try await endpoint.capabilities())
+        }
+    }
+
+    package let request: Request
+    package let broker: EndpointCapabilities
+    /// The items of the broker.
+    package let present: [Definition.ID: Definition]
+    /// By verdict, kind, vhost and name.
+    package private(set) var differences: [Difference] = []
+    /// The number of items that are the same on both sides.
+    private(set) var equalCount = 0
+    /// Users that both sides have with different hashes, which says nothing about their passwords.
+    private var saltedUsers: [String] = []
+    private let unexportedUsers: [String]
+
+    package init(_ request: Request, _ here: DefinitionsSource, broker: EndpointCapabilities) throws(EndpointError) {
+        let source = request.source.definitions
+        if source.areOfOneVhost, source.vhostsOfItems.contains(where: { $0 != nil }) {
+            throw .notBegun(
+                "the comparison", reason: "some items of \(request.source.name) name no vhost; add it to them")
+        }
+        if source.areOfOneVhost, request.vhost == nil {
+            throw .notBegun(
+                "the comparison", reason: "\(request.source.name) names no vhosts; choose the vhost to compare")
+        }
+        (self.request, self.broker, present) = (request, broker, here.definitions.items())
+        let unexported = (here.unexportedUsers + request.source.unexportedUsers).distinctNames
+        unexportedUsers = unexported
+        let wanted = source.items(in: source.areOfOneVhost ? request.vhost : nil)
+        let ids = Set(wanted.keys).union(present.keys.filter { source.has($0.kind) })
+            .filter { request.vhost == nil || $0.vhost === request.vhost }.sorted()
+        if let vhost = request.vhost, ids.allSatisfy({ wanted[$0] == nil }) {
+            throw .notBegun("the comparison", reason: "\(request.source.name) has nothing in vhost '\(vhost)'")
+        }
+        // What an item depends on comes before it.
+        var added: [Definition.ID: Definition] = [:]
+        for id in ids where (wanted[id] ?? present[id])?.user.map(unexported.contains(name:)) != true {
+            var (old, new) = (present[id], wanted[id])
+            adjust(&old, &new, added)
+            guard var difference = Difference(here: old, source: new) else {
+                equalCount += 1
+                continue
+            }
+            if difference.isSent, let reason = obstacle(to: difference, added) { difference.verdict = .blocked(reason) }
+            if difference.isSent { added[id] = new }
+            differences.append(difference)
+        }
+        differences.sort { ($0.verdict.label.rank, $0.item.id) < ($1.verdict.label.rank, $1.item.id) }
+    }
+
+    /// Makes an item of the source what the import would send, where that depends on the broker's state.
+    private mutating func adjust(
+        _ old: inout Definition?, _ new: inout Definition?, _ sent: [Definition.ID: Definition]
+    ) {
+        switch (old?.content, new?.content) {
+        case (.setting(.user(let stored))?, .setting(.user(var user))?):
+            guard user.password != nil || user.passwordHash != stored.passwordHash else { return }
+            if !request.takesPasswords {
+                saltedUsers.append(user.name)
+                (user.password, user.passwordHash, user.hashingAlgorithm) = (
+                    nil, stored.passwordHash, stored.hashingAlgorithm
+                )
+                new?.content = .setting(.user(user))
+                new?.fields["login"] = old?.fields["login"]
+            } else if old?.fields["login"] == new?.fields["login"] {
+                old?.fields["hash"] = "this broker's"
+                new?.fields["hash"] = "the source's"
+            }
+        case (_, .queue(var queue)?):
+            let setting = Definition.ID(.vhostSetting, queue.vhost, Definition.defaultQueueType)
+            let usual = (sent[setting] ?? present[setting])?.fields["value"]?.stringValue ?? "classic"
+            let isClassic = old?.fields["type"] == "classic" || !queue.durable || queue.autoDelete
+            let type = queue.queueType ?? (isClassic ? "classic" : usual)
+            // RabbitMQ 4 adds x-queue-type=classic by itself. On 3.10 that would fail a client that declares without it.
+            if type != "classic" || usual != "classic" {
+                queue.arguments["x-queue-type"] = .string(type)
+            } else if queue.type != nil {
+                queue.arguments["x-queue-type"] = nil
+            }
+            new?.fields["type"] = .string(type)
+            new?.content = .queue(queue)
+        default: break
+        }
+    }
+
+    /// Why an import cannot make a difference go away; nil if it can.
+    private func obstacle(to difference: Difference, _ sent: [Definition.ID: Definition]) -> String? {
+        let (item, id) = (difference.item, difference.item.id)
+        if difference.isInBoth, id.kind == .queue || id.kind == .exchange {
+            return "an existing \(id.kind.noun) keeps its settings; delete it first"
+        }
+        if id.kind == .vhost || id.kind == .user, ["", ".", ".."].contains(item.title) {
+            return "the management API cannot address this name"
+        }
+        if let lack = lack(of: item) { return "\(broker.productTitle) \(lack)" }
+        var needed = id.vhost.isEmpty || id.kind == .vhost ? [] : [Definition.ID(.vhost, id.vhost)]
+        if let user = item.user, id.kind != .user { needed.append(Definition.ID(.user, nil, user)) }
+        if case .binding(let binding) = item.content {
+            let kind: Definition.Kind = binding.destinationType == .queue ? .queue : .exchange
+            needed += [
+                Definition.ID(.exchange, id.vhost, binding.source), Definition.ID(kind, id.vhost, binding.destination),
+            ]
+            .filter { !$0.names[0].hasPrefix("amq.") }
+        }
+        return needed.first { present[$0] == nil && sent[$0] == nil }.map {
+            "\($0.kind.noun) \($0.names.first ?? $0.vhost) would be missing"
+        }
+    }
+
+    /// What the broker lacks to hold an item, as the rest of a sentence; nil if it lacks nothing.
+    private func lack(of item: Definition) -> String? {
+        let (name, value) = (item.id.names.first, item.fields["value"]?.stringValue ?? "")
+        switch item.id.kind {
+        case .topicPermission where !broker.hasTopicPermissions: return "has no topic permissions"
+        case .userLimit where !broker.hasUserLimits: return "has no limits for users"
+        case .parameter where broker.product == .warren: return "has no component \(name ?? "")"
+        case .vhostSetting where name == Definition.defaultQueueType:
+            if !broker.hasDefaultQueueType { return "has no default queue type" }
+            return broker.queueTypes.contains(QueueType(rawValue: value)) ? nil : "has no \(value) queues"
+        case .vhostSetting where name == Definition.description || name == Definition.tags:
+            let exists = present[Definition.ID(.vhost, item.id.vhost)] != nil
+            return exists && !broker.changesVhostDescriptions ? "cannot change this for an existing vhost" : nil
+        case .policy where !broker.mirrorsQueues && broker.product == .rabbitMQ:
+            return item.fields.keys.contains { $0.hasPrefix("ha-") } ? "refuses policies that mirror queues" : nil
+        case .queue where broker.product == .warren:
+            let type = item.fields["type"]?.stringValue ?? ""
+            return broker.queueTypes.contains(QueueType(rawValue: type)) ? nil : "has no \(type) queues"
+        default: return nil
+        }
+    }
+
+    // MARK: Words
+
+    /// Whether the two sides have the same definitions.
+    package var isEqual: Bool { differences.isEmpty }
+
+    /// The number of differences that an import sends.
+    package var sentCount: Int { differences.count(where: \.isSent) }
+
+    /// The number of differences that an import cannot remove.
+    package var blockedCount: Int { differences.count { if case .blocked = $0.verdict { true } else { false } } }
+
+    /// The counts in one line: "3 to add, 1 to change, 40 equal".
+    package var summary: String {
+        let counts = [
+            (differences.count { $0.verdict == .added }, "to add"),
+            (differences.count { $0.verdict == .changed }, "to change"),
+            (blockedCount, "cannot be imported"), (differences.count { $0.verdict == .onlyHere }, "only here"),
+        ].filter { $0.0 > 0 }.map { "\($0.grouped) \($1)" }
+        return ((isEqual ? ["no differences"] : counts) + ["\(equalCount.grouped) equal"]).joined(
+            separator: ", ")
+    }
+
+    /// What was not compared, in whole sentences.
+    package var notes: [String] {
+        var notes: [String] = []
+        if !saltedUsers.isEmpty {
+            notes.append(
+                "Hashes are salted, so passwords are not compared; an import keeps those of \(Figures.some(saltedUsers))."
+            )
+        }
+        if !unexportedUsers.isEmpty {
+            notes.append("Not compared, because Warren's option --user sets them: \(Figures.some(unexportedUsers)).")
+        }
+        return notes
+    }
+}

@@ -1,0 +1,209 @@
+import Foundation
+import WarrenBasics
+import WarrenConfig
+package import WarrenManagementModel
+import WarrenMonitor
+
+/// The definitions of a broker or of a file: one side of a comparison.
+package struct DefinitionsSource: Hashable, Sendable {
+    /// Largest file that is read, bytes: as much as a reply of a broker may have.
+    static let maxFileSize = 64 << 20
+
+    /// The file's path, the context's name or the broker's address, without a password.
+    package var name: String
+    /// They hold hashes, and the passwords in URIs.
+    package internal(set) var definitions: BrokerDefinitions
+    /// Users that the broker has but does not export: those of Warren's option `--user`.
+    var unexportedUsers: [String] = []
+
+    /// Reads the definitions of a broker or of one vhost, and adds what the broker's own export leaves out.
+    package static func read(
+        _ endpoint: any Inspecting, vhost: String? = nil
+    ) async throws(EndpointError) -> DefinitionsSource {
+        let endpoint = try endpoint.configuring
+        var source = DefinitionsSource(
+            name: endpoint.address, definitions: try await endpoint.definitions(vhost: vhost))
+        if vhost != nil { source = source.withoutVhosts }
+        source.complete(exchanges: try await endpoint.everyExchange(vhost: vhost), namesVhosts: vhost == nil)
+        guard vhost == nil else { return source }
+        let settings = try await endpoint.settings([.user, .vhost], vhost: nil, name: nil)
+        // RabbitMQ 3.10 exports only the names of vhosts.
+        source.definitions.vhosts = settings.vhosts
+        source.definitions.topicPermissions = source.definitions.topicPermissions ?? []
+        let exported = Set((source.definitions.users ?? []).map(\.name.exact))
+        source.unexportedUsers = settings.users.map(\.name).filter { !exported.contains($0.exact) }
+        return source
+    }
+
+    /// Reads the definitions of a whole broker from the first of its nodes that answers.
+    package static func read(firstOf endpoints: [any Inspecting]) async throws(EndpointError) -> DefinitionsSource {
+        var failure = EndpointError.unreachable("the broker", reason: "no address is known")
+        for endpoint in endpoints {
+            do throws(EndpointError) {
+                return try await read(endpoint)
+            } catch let error where error.isUnanswered {
+                failure = error
+            }
+        }
+        throw failure
+    }
+
+    /// LavinMQ names the vhost in the definitions of one vhost. Without it they can be imported under another name.
+    private var withoutVhosts: DefinitionsSource {
+        func clear<Item>(_ items: inout [Item]?, _ vhost: WritableKeyPath<Item, String?>) {
+            for place in (items ?? []).indices { items?[place][keyPath: vhost] = nil }
+        }
+        var source = self
+        clear(&source.definitions.queues, \.vhost)
+        clear(&source.definitions.exchanges, \.vhost)
+        clear(&source.definitions.bindings, \.vhost)
+        clear(&source.definitions.policies, \.vhost)
+        clear(&source.definitions.parameters, \.vhost)
+        return source
+    }
+
+    private mutating func complete(exchanges: [ExchangeInfo], namesVhosts: Bool) {
+        // RabbitMQ 4.3 and LavinMQ export no internal exchanges, but their bindings.
+        // Federation and LavinMQ's MQTT declare their own.
+        let own: [String?] = ["x-federation-upstream", "mqtt"]
+        let exported = Set((definitions.exchanges ?? []).map { [$0.vhost?.exact, $0.name.exact] })
+        let missing = exchanges.filter { $0.internal == true && !own.contains($0.type) }.map { exchange in
+            BrokerDefinitions.Declaration(
+                vhost: namesVhosts ? exchange.vhost : nil, name: exchange.name, type: exchange.type,
+                durable: exchange.durable == true, autoDelete: exchange.autoDelete == true, internal: true,
+                arguments: exchange.arguments)
+        }
+        definitions.exchanges =
+            ((definitions.exchanges ?? []) + missing.filter { !exported.contains([$0.vhost?.exact, $0.name.exact]) })
+            .filter { !$0.isReserved }
+        // A queue that exists without a type is classic. In a file, no type means the default of the vhost.
+        definitions.queues = definitions.queues?.map { queue in
+            var queue = queue
+            if queue.queueType == nil { queue.type = "classic" }
+            return queue
+        }
+        // LavinMQ exports the bindings of the default exchange and of exclusive queues, which no broker can import.
+        let queues = Set((definitions.queues ?? []).map { [$0.vhost?.exact, $0.name.exact] })
+        definitions.bindings = definitions.bindings?.filter { binding in
+            !binding.source.isEmpty
+                && (binding.destinationType == .exchange
+                    || queues.contains([binding.vhost?.exact, binding.destination.exact]))
+        }
+    }
+
+    /// Reads a file in the format of RabbitMQ's export. Throws `EndpointError.notBegun` with what is wrong and where.
+    package static func read(file path: String) throws(EndpointError) -> DefinitionsSource {
+        func failure(_ reason: String) -> EndpointError { .notBegun("the comparison", reason: "\(path) \(reason)") }
+        var status = stat()
+        guard stat(expanded(path), &status) == 0 else { throw failure("cannot be read: \(lastError)") }
+        // Reading a pipe or a device may never end.
+        guard status.st_mode & S_IFMT == S_IFREG else { throw failure("is not a regular file") }
+        guard status.st_size <= maxFileSize else { throw failure("is larger than \(Figures.bytes(maxFileSize))") }
+        let definitions: BrokerDefinitions
+        do {
+            definitions = try JSONDecoder().decode(
+                BrokerDefinitions.self, from: Data(contentsOf: URL(filePath: expanded(path))))
+        } catch let error as DecodingError {
+            throw failure(error.withoutValues)
+        } catch {
+            throw failure("cannot be read: \(error.systemReason)")
+        }
+        var lists = definitions
+        lists.rabbitVersion = nil
+        guard lists != BrokerDefinitions() else { throw failure("has no list of queues, users or other definitions") }
+        return DefinitionsSource(name: path, definitions: definitions)
+    }
+
+    /// Writes a new file that only its owner can read. Throws `EndpointError.notBegun` if the file exists.
+    package func write(file path: String) throws(EndpointError) {
+        func failure(_ reason: String) -> EndpointError { .notBegun("the export", reason: "\(path) \(reason)") }
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+        let descriptor = open(Self.expanded(path), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else {
+            throw failure(errno == EEXIST ? "exists; choose another name" : "cannot be created: \(Self.lastError)")
+        }
+        do {
+            let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+            try file.write(contentsOf: try encoder.encode(definitions) + [UInt8(ascii: "\n")])
+            try file.synchronize()
+        } catch {
+            // A part of a file must not be taken for a backup.
+            unlink(Self.expanded(path))
+            throw failure("cannot be written: \(error.systemReason)")
+        }
+    }
+
+    /// How much it holds: "3 queues, 1 exchange, 2 bindings, 2 users".
+    package var contents: String {
+        [
+            (definitions.queues?.count, "queue"), (definitions.exchanges?.count, "exchange"),
+            (definitions.bindings?.count, "binding"), (definitions.users?.count, "user"),
+            (definitions.vhosts?.count, "vhost"),
+        ].compactMap { count, noun in count.map { $0.counting(noun) } }.joined(separator: ", ")
+    }
+
+    /// No shell expands what is typed into a form.
+    private static func expanded(_ path: String) -> String {
+        guard path.hasPrefix("~/"), let home = ProcessInfo.processInfo.environment["HOME"] else { return path }
+        return home + path.dropFirst()
+    }
+
+    private static var lastError: String { String(cString: strerror(errno)).lowercased() }
+}
+
+/// Another broker, as a user names it to compare definitions.
+package struct OtherBroker: Hashable, Sendable {
+    /// Reads the definitions of another broker. The program provides it, because the console has no HTTP client.
+    package typealias Reader = @Sendable (OtherBroker) async throws(EndpointError) -> DefinitionsSource
+
+    /// The name of a context, or the URL of a management API.
+    package var name: String
+    /// The login for a URL; nil for guest. The login of the first broker is never sent to the other one.
+    package var user: String?
+    /// The password for a URL.
+    package var password: String?
+
+    /// Whether it is named by a URL.
+    package var isURL: Bool { name.contains("://") }
+
+    /// A context by its name, or a URL with its login.
+    package init(name: String, user: String?, password: String?) {
+        (self.name, self.user, self.password) = (name, user, password)
+    }
+}
+
+extension BrokerDefinitions.Declaration {
+    /// Whether the broker has made it, or its name: no import declares it.
+    package var isReserved: Bool { name.isEmpty || name.hasPrefix("amq.") }
+
+    /// The type of a queue; nil if it names none. RabbitMQ since 3.13 has it in a field and among the arguments.
+    package var queueType: String? { arguments["x-queue-type"]?.stringValue ?? type }
+}
+
+extension DecodingError {
+    /// What is wrong with a file and where. Foundation's own text may quote a password.
+    fileprivate var withoutValues: String {
+        func place(_ context: Context) -> String {
+            let path = context.codingPath.map { $0.intValue.map(String.init) ?? $0.stringValue }
+            return path.isEmpty ? "the top" : path.joined(separator: ".")
+        }
+        return switch self {
+        case .keyNotFound(let key, let context): "has no '\(key.stringValue)' at \(place(context))"
+        case .dataCorrupted(let context) where context.codingPath.isEmpty: "is not JSON"
+        case .typeMismatch(_, let context), .valueNotFound(_, let context), .dataCorrupted(let context):
+            "has a wrong value at \(place(context))"
+        @unknown default: "is not JSON"
+        }
+    }
+}
+
+extension Inspecting {
+    /// The same endpoint with its settings. Throws if it has none.
+    package var configuring: any Inspecting & Configuring {
+        get throws(EndpointError) {
+            if let endpoint = self as? any Inspecting & Configuring { return endpoint }
+            throw .notBegun("the request", reason: "the endpoint has no users, limits or parameters")
+        }
+    }
+}

@@ -1,0 +1,107 @@
+import WarrenManagementModel
+
+/// An item in which a source differs from the broker, and what an import does about it.
+package struct Difference: Hashable, Sendable {
+    package enum Verdict: Hashable, Sendable {
+        /// Only the source has it, and an import adds it.
+        case added
+        /// Both have it, and an import replaces it.
+        case changed
+        /// The source has it or has it differently, but an import leaves the broker as it is, for this reason.
+        case blocked(String)
+        /// Only the broker has it, and an import deletes nothing.
+        case onlyHere
+
+        /// Its sign, its word and its place in a list.
+        package var label: (sign: String, word: String, rank: Int) {
+            switch self {
+            case .added: ("+", "add", 0)
+            case .changed: ("~", "change", 1)
+            case .blocked: ("!", "cannot", 2)
+            case .onlyHere: ("=", "stays", 3)
+            }
+        }
+    }
+
+    /// A field with its values for people, without passwords; nil where a side does not have it.
+    package struct Field: Hashable, Sendable, Encodable {
+        package let name: String
+        package let here: String?
+        package let source: String?
+    }
+
+    package var verdict: Verdict
+    /// The item of the source; that of the broker if the source has none.
+    package let item: Definition
+    /// Whether both sides have the item.
+    package let isInBoth: Bool
+    /// The fields that differ; all fields if only one side has the item.
+    package let fields: [Field]
+
+    /// Compares two forms of an item, of which one may be missing. Nil if they are equal.
+    package init?(here: Definition?, source: Definition?) {
+        guard let item = source ?? here, here?.fields != source?.fields else { return nil }
+        self.item = item
+        isInBoth = here != nil && source != nil
+        verdict = isInBoth ? .changed : source == nil ? .onlyHere : .added
+        let (old, new) = (here?.fields ?? [:], source?.fields ?? [:])
+        fields = Set(old.keys).union(new.keys).sorted().filter { old[$0] != new[$0] }.map { name in
+            let (shownOld, shownNew) = (Self.shown(old[name], name), Self.shown(new[name], name))
+            guard shownOld == shownNew else { return Field(name: name, here: shownOld, source: shownNew) }
+            // The values look the same, as 5 and "5" do, or differ only in what is hidden.
+            let (typedOld, typedNew) = (old[name]?.hidingPasswords.json, new[name]?.hidingPasswords.json)
+            return typedOld == typedNew || JSONValue.isSecret(name)
+                ? Field(name: name, here: shownOld, source: "another password")
+                : Field(name: name, here: typedOld, source: typedNew)
+        }
+    }
+
+    private static func shown(_ value: JSONValue?, _ name: String) -> String? {
+        value.map { JSONValue.isSecret(name) ? .hiddenPassword : $0 == "" ? "\"\"" : "\($0.hidingPasswords)" }
+    }
+
+    /// Whether an import sends it.
+    package var isSent: Bool { verdict == .added || verdict == .changed }
+
+    /// Its fields in one line: "max-length: 5 → 9" or "type=quorum".
+    package var details: String {
+        fields.map { field in
+            let name = field.name == "value" ? nil : field.name
+            guard isInBoth else { return (name.map { "\($0)=" } ?? "") + (field.source ?? field.here ?? "") }
+            let unset = field.name == "durable" ? "true" : "not set"
+            return (name.map { "\($0): " } ?? "") + "\(field.here ?? unset) → \(field.source ?? unset)"
+        }.joined(separator: isInBoth ? "; " : " ")
+    }
+
+    /// What an import does, as a sentence.
+    package var consequence: String {
+        switch verdict {
+        case .added: "An import adds it."
+        case .changed: "An import replaces it."
+        case .blocked(let reason): "Not imported: \(reason)."
+        case .onlyHere: "Only on this broker. It stays: an import deletes nothing."
+        }
+    }
+
+    /// One line for a script's output.
+    package var line: String {
+        let place = item.id.vhost.isEmpty || item.id.kind == .vhost ? "" : " in \(item.id.vhost)"
+        let reason = if case .blocked(let reason) = verdict { " (\(reason))" } else { "" }
+        return
+            "\(verdict.label.sign) \(item.id.kind.noun) \(item.title)\(place)\(details.isEmpty ? "" : ": " + details)\(reason)"
+    }
+}
+
+extension Difference: Encodable {
+    private enum CodingKeys: CodingKey { case `import`, kind, vhost, name, fields }
+
+    /// Writes only what the screen shows: the item itself may hold a hash or a password.
+    package func encode(to encoder: any Encoder) throws {
+        var container = encoder.container(keyedBy: CodingKeys.self)
+        try container.encode(verdict.label.word, forKey: .import)
+        try container.encode(item.id.kind.noun, forKey: .kind)
+        try container.encode(item.id.vhost, forKey: .vhost)
+        try container.encode(item.title, forKey: .name)
+        try container.encode(fields, forKey: .fields)
+    }
+}

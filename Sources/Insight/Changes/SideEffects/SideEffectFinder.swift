@@ -1,0 +1,333 @@
+import WarrenAudit
+import WarrenManagementModel
+import WarrenTopology
+
+/// Decides the side effects of a change, by the rules that RabbitMQ and Warren share. It only computes: a part of the
+/// topology that it needs and lacks is thrown.
+struct SideEffectFinder {
+    typealias Part = TopologyExcerpt.Part
+
+    /// Messages on their way to an exchange.
+    private struct Batch {
+        let exchange: ObjectID
+        /// Nil if the messages keep keys that are not known here.
+        let key: String?
+        let count: Int
+        var isExact = true
+        /// The queues that have dead-lettered on this path. A cycle ends at the first queue that comes again.
+        var origins: Set<QueueID> = []
+    }
+
+    /// Dead letters are followed through so many exchanges. The paths of a dense topology are too many to count.
+    private static let maxBatches = 1_000
+
+    private let topology: TopologyExcerpt
+    private let broker: EndpointCapabilities
+    private var effects = SideEffects()
+    private var deletedQueues: Set<QueueID> = []
+    private var deletedExchanges: Set<ObjectID> = []
+    private var removedBindings: Set<BindingInfo> = []
+    /// The ready messages and the rules of the queues in which the change alters them.
+    private var ready: [QueueID: Int] = [:]
+    private var newRules: [QueueID: QueueRules] = [:]
+    private var batches: [Batch] = []
+
+    private init(_ topology: TopologyExcerpt, _ broker: EndpointCapabilities) {
+        (self.topology, self.broker) = (topology, broker)
+    }
+
+    static func effects(
+        of cause: SideEffects.Cause, in topology: TopologyExcerpt, on broker: EndpointCapabilities
+    ) throws(Part) -> SideEffects {
+        var finder = SideEffectFinder(topology, broker)
+        switch cause {
+        case .deleteQueues(let ids): try finder.delete(queues: ids)
+        case .deleteExchange(let id): try finder.remove(try finder.delete(exchange: id))
+        case .unbind(let binding): try finder.unbind(binding)
+        case .close(let connections): try finder.close(connections)
+        case .publish(let exchange, let key): finder.batches = [Batch(exchange: exchange, key: key, count: 1)]
+        case .setPolicy(let policy): try finder.replace(policy.id, isOperator: policy.isOperator, by: policy)
+        case .clearPolicy(let id, let isOperator):
+            try finder.replace(id, isOperator: isOperator, by: nil)
+        }
+        try finder.deliverBatches()
+        try finder.findOrphans()
+        return finder.effects
+    }
+
+    private mutating func warn(_ warning: SideEffects.Warning, of name: String) {
+        effects.warnings[warning, default: []].insert(name)
+    }
+
+    // MARK: Deletions
+
+    private mutating func delete(queues ids: [QueueID]) throws(Part) {
+        deletedQueues.formUnion(ids)
+        for id in ids { try remove(try topology.bindings(.toQueue(id))) }
+    }
+
+    /// Returns the bindings that go with the exchange.
+    private mutating func delete(exchange id: ObjectID) throws(Part) -> [BindingInfo] {
+        deletedExchanges.insert(id)
+        return try topology.bindings(.fromExchange(id)) + topology.bindings(.toExchange(id))
+    }
+
+    /// An auto-delete exchange goes with the last binding that leads from it, and may be the last destination of
+    /// another.
+    private mutating func remove(_ bindings: [BindingInfo]) throws(Part) {
+        var waiting = bindings
+        while !waiting.isEmpty {
+            let removed = waiting.filter { removedBindings.insert($0).inserted }
+            effects.bindings += removed
+            waiting = []
+            for binding in removed where binding.arguments["x-stream-partition-order"] != nil {
+                warn(.partition(superStream: binding.source), of: binding.destination)
+            }
+            for id in Set(removed.map(\.sourceID)).sorted() where !deletedExchanges.contains(id) {
+                guard let exchange = try topology.exchange(id), exchange.autoDelete == true,
+                    removedBindings.isSuperset(of: try topology.bindings(.fromExchange(id)))
+                else { continue }
+                effects.exchanges.append(exchange)
+                waiting += try delete(exchange: id)
+            }
+        }
+    }
+
+    private mutating func unbind(_ binding: BindingInfo) throws(Part) {
+        try remove([binding])
+        effects.bindings.removeAll { $0 == binding }
+        // The ring has one entry for each destination, and the first unbind removes it.
+        guard try topology.exchange(binding.sourceID)?.type == "x-consistent-hash" else { return }
+        let others = try topology.bindings(.fromExchange(binding.sourceID)).filter { $0 != binding }
+        if others.contains(where: { $0.destinationScope == binding.destinationScope }) {
+            warn(.starved(exchange: binding.source), of: binding.destination)
+        }
+    }
+
+    /// Finds the queues and exchanges that still send to a deleted exchange.
+    private mutating func findOrphans() throws(Part) {
+        for vhost in Set(deletedExchanges.map(\.vhost)).sorted() {
+            let deleted = deletedExchanges
+            func isDeleted(_ name: String?) -> Bool {
+                name.map { deleted.contains(ObjectID(vhost: vhost, name: $0)) } ?? false
+            }
+            for listed in try topology.queues(in: vhost) where !deletedQueues.contains(listed.id) {
+                let target = try topology.settings(of: listed.id).flatMap({ QueueRules($0).deadLetterExchange })
+                if isDeleted(target) { warn(.deadLettersLost, of: listed.name) }
+            }
+            for exchange in try topology.exchanges(in: vhost) where !isDeleted(exchange.name) {
+                if isDeleted(exchange.alternateExchange) { warn(.alternateLost, of: exchange.name) }
+            }
+        }
+    }
+
+    // MARK: Connections
+
+    private mutating func close(_ connections: [ConnectionInfo]) throws(Part) {
+        let names = Set(connections.map(\.name))
+        var returning: [(QueueID, [ConsumerInfo])] = []
+        for vhost in Set(connections.compactMap(\.vhost)).sorted() {
+            let listed = try topology.consumers(in: vhost)
+            let consumers = Dictionary(grouping: listed ?? [], by: \.queue)
+            for queue in try topology.queues(in: vhost) {
+                let all = consumers[queue.id] ?? []
+                let own = all.filter { $0.channelDetails?.connectionName.map(names.contains) == true }
+                if !own.isEmpty { returning.append((queue.id, own)) }
+                if queue.exclusive == true {
+                    try delete(exclusive: queue, consumedBy: all, ifOwnerIsAmong: connections)
+                } else if queue.autoDelete == true, listed == nil || all.contains(where: \.hasUnknownConnection) {
+                    warn(.unknownConsumers, of: queue.name)
+                } else if !own.isEmpty {
+                    try cancel(own, of: all.count, on: queue)
+                }
+            }
+        }
+        try delete(queues: (effects.exclusiveQueues + effects.autoDeleteQueues).map(\.id))
+        for (id, consumers) in returning { try requeue(heldBy: consumers, in: id) }
+    }
+
+    /// An exclusive queue lives on the node of its owner, and only the owner can consume it.
+    private mutating func delete(
+        exclusive queue: QueueInfo, consumedBy consumers: [ConsumerInfo], ifOwnerIsAmong connections: [ConnectionInfo]
+    ) throws(Part) {
+        let near = connections.filter { $0.node == nil || queue.node == nil || $0.node == queue.node }
+        guard !near.isEmpty else { return }
+        var owner = consumers.compactMap(\.channelDetails?.connectionName).first
+        if owner == nil { owner = try topology.owner(of: queue) }
+        if owner == nil { warn(.unknownOwner, of: queue.name) }
+        if near.contains(where: { $0.name == owner }), let figures = try topology.figures(of: queue.id) {
+            effects.exclusiveQueues.append(figures)
+        }
+    }
+
+    /// Ends some consumers of a queue.
+    private mutating func cancel(_ own: [ConsumerInfo], of listed: Int, on queue: QueueInfo) throws(Part) {
+        let expires = QueueRules(queue).expires
+        guard queue.autoDelete == true || expires != nil, let figures = try topology.figures(of: queue.id),
+            // RabbitMQ lists a consumer for a while after its end.
+            own.count >= min(listed, figures.consumers ?? .max)
+        else { return }
+        if queue.autoDelete == true {
+            effects.autoDeleteQueues.append(figures)
+        } else if let expires {
+            warn(.queueExpires(milliseconds: expires), of: queue.name)
+        }
+    }
+
+    /// Unacknowledged messages do not count toward a length limit until they are back.
+    private mutating func requeue(heldBy consumers: [ConsumerInfo], in id: QueueID) throws(Part) {
+        guard let rules = try rules(of: id), rules.limitsLength, !rules.refusesWhenFull,
+            let queue = try topology.figures(of: id)
+        else { return }
+        // Before its deletion a queue gets its messages back, and dead-letters what is too much. Only RabbitMQ deletes
+        // an auto-delete queue before that.
+        if deletedQueues.contains(id),
+            rules.deadLetterExchange == nil || broker.product == .rabbitMQ && queue.autoDelete == true
+        {
+            return
+        }
+        let credit = consumers.map { $0.prefetchCount.flatMap { $0 > 0 ? $0 : nil } ?? .max }.saturatedSum
+        let held = min(credit, queue.messagesUnacknowledged ?? 0)
+        if held > 0 { try add(held, to: queue, rules, isExact: false) }
+    }
+
+    // MARK: Policies
+
+    private mutating func replace(_ id: ObjectID, isOperator: Bool, by policy: PolicyInfo?) throws(Part) {
+        let policies = try topology.policies(in: id.vhost)
+        let before = PolicyIndex(policies, on: broker)
+        let after = PolicyIndex(
+            policies.filter { $0.id != id || $0.isOperator != isOperator } + [policy].compactMap { $0 }, on: broker)
+        var limited: [(QueueID, QueueRules)] = []
+        for queue in try topology.queues(in: id.vhost) {
+            let (old, new) = (before.choice(for: queue), after.choice(for: queue))
+            guard old.definition != new.definition else { continue }
+            if let replaced = old.policy, replaced != new.policy,
+                isOperator || id != ObjectID(vhost: queue.vhost, name: replaced)
+            {
+                warn(.policyReplaced(replaced), of: queue.name)
+            }
+            let oldRules = QueueRules(type: queue.type, arguments: queue.arguments, policy: old.definition)
+            let rules = QueueRules(type: queue.type, arguments: queue.arguments, policy: new.definition)
+            warnOfExpiry(in: queue, from: oldRules, to: rules)
+            newRules[queue.id] = rules
+            // RabbitMQ gives a classic queue its new limit before its new overflow mode:
+            // findings/policy-drops-before-it-refuses.sh.
+            let dropsFirst = broker.product == .rabbitMQ && queue.type != .quorum && !oldRules.refusesWhenFull
+            let isSame =
+                (rules.maxLength, rules.maxBytes, rules.dropsHead) == (
+                    oldRules.maxLength, oldRules.maxBytes, oldRules.dropsHead
+                )
+            if rules.limitsLength, !isSame, !rules.refusesWhenFull || dropsFirst { limited.append((queue.id, rules)) }
+        }
+        for (unknown, _) in before.leftOut + after.leftOut { warn(.unknownPattern, of: unknown.name) }
+        for (id, rules) in limited {
+            if let queue = try topology.figures(of: id) { try add(0, to: queue, rules, isExact: true) }
+        }
+    }
+
+    private mutating func warnOfExpiry(in queue: QueueInfo, from old: QueueRules, to new: QueueRules) {
+        func shortened(_ key: String) -> Int? {
+            new[key]?.integerValue.flatMap { $0 < old[key]?.integerValue ?? .max ? $0 : nil }
+        }
+        if let ttl = shortened("message-ttl") { warn(.messagesExpire(milliseconds: ttl), of: queue.name) }
+        if let time = shortened("expires") { warn(.queueExpires(milliseconds: time), of: queue.name) }
+        let hasNewAge = new["max-age"] != nil && new["max-age"] != old["max-age"]
+        if queue.type == .stream, hasNewAge || shortened("max-length-bytes") != nil { warn(.retention, of: queue.name) }
+    }
+
+    // MARK: Messages
+
+    private func rules(of id: QueueID) throws(Part) -> QueueRules? {
+        if let rules = newRules[id] { return rules }
+        return try topology.settings(of: id).map { QueueRules($0) }
+    }
+
+    /// Adds ready messages to a queue that drops its oldest ones, and sends those on as dead letters.
+    private mutating func add(
+        _ count: Int, to queue: QueueInfo, _ rules: QueueRules, isExact: Bool, after origins: Set<QueueID> = []
+    ) throws(Part) {
+        guard let before = ready[queue.id] ?? queue.messagesReady else { return warn(.unknownCount, of: queue.name) }
+        let total = [before, count].saturatedSum
+        let excess = rules.excess(of: total, in: queue)
+        ready[queue.id] = total - excess
+        guard excess > 0 else { return }
+        var overflow = effects.overflows[queue.id] ?? SideEffects.Overflow()
+        overflow.count = [overflow.count, excess].saturatedSum
+        overflow.isExact = overflow.isExact && isExact && rules.maxBytes == nil && queue.consumers ?? 0 == 0
+        if let exchange = rules.deadLetterExchange {
+            let batch = Batch(
+                exchange: ObjectID(vhost: queue.vhost, name: exchange), key: rules.deadLetterKey, count: excess,
+                isExact: overflow.isExact, origins: origins.union([queue.id]))
+            let reached = try targets(of: batch).filter { $0.key != queue.id }
+            overflow.isDeadLettered = !reached.isEmpty
+            if reached.values.contains(false) { overflow.isExact = false }
+            if overflow.isDeadLettered, !reached.values.contains(true) { warn(.unknownRoute, of: queue.name) }
+            batches.append(batch)
+        }
+        effects.overflows[queue.id] = overflow
+    }
+
+    private mutating func deliverBatches() throws(Part) {
+        var next = 0
+        while next < min(batches.count, Self.maxBatches) {
+            let batch = batches[next]
+            next += 1
+            for (id, isCertain) in try targets(of: batch).sorted(by: { $0.key < $1.key })
+            where !batch.origins.contains(id) {
+                try deliver(batch, to: id, isExact: batch.isExact && isCertain)
+            }
+        }
+    }
+
+    private mutating func deliver(_ batch: Batch, to id: QueueID, isExact: Bool) throws(Part) {
+        var refused = 0
+        if let rules = try rules(of: id), rules.limitsLength, let queue = try topology.figures(of: id) {
+            if rules.refusesWhenFull {
+                let total = [ready[id] ?? queue.messagesReady ?? 0, batch.count].saturatedSum
+                refused = min(batch.count, rules.excess(of: total, in: queue))
+                ready[id] = total - refused
+            } else {
+                try add(batch.count, to: queue, rules, isExact: isExact, after: batch.origins)
+            }
+        }
+        // The published message is the change itself, and the status message tells what became of it.
+        guard !batch.origins.isEmpty else { return }
+        if refused > 0 { effects.refusedDeadLetters[id] = [effects.refusedDeadLetters[id] ?? 0, refused].saturatedSum }
+        if refused < batch.count {
+            effects.deadLetters[id] = [effects.deadLetters[id] ?? 0, batch.count - refused].saturatedSum
+        }
+    }
+
+    /// The queues that a batch may reach, each with whether it certainly does.
+    private func targets(of batch: Batch) throws(Part) -> [QueueID: Bool] {
+        func id(_ name: String) -> ObjectID { ObjectID(vhost: batch.exchange.vhost, name: name) }
+        let route = try Route(from: batch.exchange.name, keys: batch.key.map { [Array($0.utf8)] }) {
+            name throws(Part) in
+            guard !deletedExchanges.contains(id(name)), let info = try topology.exchange(id(name)) else { return nil }
+            let bindings = try topology.bindings(.fromExchange(info.id)).filter { !removedBindings.contains($0) }
+            return RoutingExchange(info, alternate: info.alternateExchange, bindings: bindings)
+        } hasQueue: { name throws(Part) in
+            try topology.settings(of: id(name)) != nil
+        }
+        let reached = route.queues.map { (id($0.wrappedValue), route.certainQueues.contains($0)) }
+        return Dictionary(uniqueKeysWithValues: reached).filter { !deletedQueues.contains($0.key) }
+    }
+}
+
+extension ConsumerInfo {
+    /// RabbitMQ lists a consumer before it knows its channel.
+    fileprivate var hasUnknownConnection: Bool { channelDetails?.connectionName == nil }
+}
+
+extension QueueRules {
+    /// How many of some ready messages are above the limits. For the limit in bytes it is an estimate, by the mean size
+    /// of the messages in `queue`.
+    fileprivate func excess(of ready: Int, in queue: QueueInfo) -> Int {
+        var room = maxLength ?? .max
+        if let maxBytes, let bytes = queue.messageBytesReady, let count = queue.messagesReady, count > 0, bytes > 0 {
+            room = min(room, maxBytes / max(1, bytes / count))
+        }
+        return max(0, max(0, ready) - room)
+    }
+}

@@ -1,0 +1,91 @@
+import WarrenDiagnosis
+package import WarrenManagementModel
+
+/// What connects exchanges, queues and clients: the bindings and the consumers. Both change seldom, and brokers send
+/// them without pages. So a large broker is asked only for a part.
+package struct Wiring: Equatable, Sendable, Codable {
+    /// A broker with more queues is asked only for the bindings of its busiest exchanges.
+    package static let maxQueues = EndpointCapabilities.largestPage
+    static let maxExchanges = 6
+    /// A longer list of consumers costs the broker too much.
+    package static let maxConsumers = 2_000
+
+    /// The bindings by their source, without those of the default exchange.
+    package private(set) var bindings: [ObjectID: [BindingInfo]] = [:]
+    /// Whether the bindings of all exchanges were read.
+    package private(set) var hasAllBindings = false
+    private var consumers: [QueueID: [ConsumerInfo]] = [:]
+    /// Why the consumers are unknown; nil if they were read.
+    package private(set) var consumersGap: String?
+
+    package init(bindings: [BindingInfo]?, consumers: [ConsumerInfo]) {
+        hasAllBindings = bindings != nil
+        for binding in bindings ?? [] where !binding.source.isEmpty {
+            self.bindings[ObjectID(vhost: binding.vhost, name: binding.source), default: []].append(binding)
+        }
+        for consumer in consumers { if let id = consumer.queue { self.consumers[id, default: []].append(consumer) } }
+    }
+
+    /// The bindings that leave an exchange; nil if they are unknown.
+    package func bindings(from exchange: ObjectID) -> [BindingInfo]? {
+        bindings[exchange] ?? (hasAllBindings ? [] : nil)
+    }
+
+    /// The consumers of a queue; nil if they are unknown, or if the queue counts another number by now.
+    package func consumers(of queue: QueueInfo) -> [ConsumerInfo]? {
+        consumers[queue.id].flatMap { $0.count == queue.consumers ? $0 : nil }
+    }
+
+    /// What it tells the diagnosis.
+    fileprivate var readings: [Reading] {
+        guard hasAllBindings else { return [] }
+        return [.bindings(Array(bindings.values.joined()))]
+            + (consumersGap == nil ? [.consumers(Array(consumers.values.joined()))] : [])
+    }
+
+    /// - Throws: If the broker does not answer. A part that it refuses is left out.
+    package static func read(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) -> Wiring {
+        let totals = try await endpoint.overview().objectTotals
+        let hasManyQueues = (totals.queues ?? 0) > maxQueues
+        var (consumers, gap): ([ConsumerInfo], String?) = ([], nil)
+        // Each of many queues is read by itself when it is shown, and that answer has its consumers.
+        if (totals.consumers ?? 0) > maxConsumers, !hasManyQueues {
+            gap = "too many consumers"
+        } else if !hasManyQueues {
+            do throws(EndpointError) {
+                consumers = try await endpoint.consumers(vhost: vhost)
+            } catch let error where !error.isUnanswered {
+                gap = "consumers not listed"
+            }
+        }
+        let all = hasManyQueues ? nil : try await bindings(.all(vhost: vhost), at: endpoint)
+        var wiring = Wiring(bindings: all, consumers: consumers)
+        wiring.consumersGap = gap
+        guard hasManyQueues else { return wiring }
+        let busiest = try await endpoint.exchanges(ListRequest(vhost: vhost)).items
+            .filter { !$0.name.isEmpty && ($0.publishIn?.rate ?? 0) > 0 }
+            .sorted { $0.publishIn?.rate ?? 0 > $1.publishIn?.rate ?? 0 }
+        for exchange in busiest.prefix(maxExchanges) {
+            wiring.bindings[exchange.id] = try await bindings(.fromExchange(exchange.id), at: endpoint)
+        }
+        return wiring
+    }
+
+    /// Nil if the broker refuses them: the tree then says that they are unknown.
+    private static func bindings(
+        _ scope: BindingScope, at endpoint: any Inspecting
+    ) async throws(EndpointError) -> [BindingInfo]? {
+        do throws(EndpointError) {
+            return try await endpoint.bindings(scope)
+        } catch let error where !error.isUnanswered {
+            return nil
+        }
+    }
+}
+
+extension PolledList<Wiring> {
+    package static let wiring = Self(
+        "wiring", minInterval: .seconds(20), rowCount: { $0.bindings.values.reduce(0) { $0 + $1.count } },
+        readings: { $0.readings },
+        fetch: { endpoint, vhost throws(EndpointError) in try await Wiring.read(endpoint, vhost: vhost) })
+}

@@ -1,0 +1,16 @@
+/// A change with its time.
+package struct LoggedEvent: Hashable, Sendable, Codable {
+    package enum Kind: String, Sendable, Codable { case node, leader, alarm, problem, action, console }
+    package enum Level: String, Sendable, Codable { case critical, warning, good, plain }
+
+    /// Seconds since 1970.
+    package var time: Double
+    package var kind: Kind
+    package var level: Level
+    package var subject: String
+    package var text: String
+
+    package init(time: Double, kind: Kind, level: Level, subject: String, text: String) {
+        (self.time, self.kind, self.level, self.subject, self.text) = (time, kind, level, subject, text)
+    }
+}

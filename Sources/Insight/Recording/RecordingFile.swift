@@ -1,0 +1,140 @@
+import CWarrenZlib
+import Foundation
+import WarrenBasics
+import WarrenMonitor
+import WarrenPOSIX
+
+/// Why a recording cannot be written or read: what, where, and what to do.
+package struct RecordingError: Error, CustomStringConvertible {
+    /// A sentence without its full stop.
+    package let description: String
+}
+
+/// Writes a recording: JSON lines in a gzip file of mode 0600. Each line is flushed, so that a file that is cut off can be
+/// read up to there. Used by one thread at a time.
+package final class RecordingWriter: @unchecked Sendable {
+    /// The size at which a recording ends unless the user sets another, bytes.
+    package static let defaultLimit = 100_000_000
+
+    package let path: String
+    private let limit: Int
+    private var file: gzFile?
+    private var encoder = RecordingEncoder()
+    private var lastTime: Duration?
+    private var hasHead = false
+
+    /// Creates the file.
+    /// - Throws: If it exists, or cannot be created.
+    package init(path: String, limit: Int = defaultLimit) throws(RecordingError) {
+        (self.path, self.limit) = (path, limit)
+        let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else {
+            let reason = errno == EEXIST ? "it exists; name a new file" : String(cString: strerror(errno))
+            throw RecordingError(description: "cannot record to \(path): \(reason)")
+        }
+        file = gzdopen(descriptor, "wb")
+    }
+
+    deinit { close() }
+
+    /// Adds the moments that are newer than the last one written, and these events.
+    /// - Throws: If the disk is full or the limit is reached. The file is then closed.
+    package func add(_ past: StateHistory, _ events: [LoggedEvent], of broker: String) throws(RecordingError) {
+        guard file != nil else { return }
+        if !hasHead { try write(RecordingLine.Head(broker: broker)) }
+        hasHead = true
+        let first = past.moments.lastIndex { moment in lastTime.map { moment.state.time <= $0 } == true }
+        for moment in past.moments.dropFirst(first.map { $0 + 1 } ?? 0) {
+            try write(encoder.line(for: moment))
+            lastTime = moment.state.time
+        }
+        if !events.isEmpty { try write(RecordingLine(time: 0, events: events)) }
+    }
+
+    /// Ends the file. Every line is on its way to the disk already; this adds only gzip's checksum.
+    package func close() { if let file = file.take() { gzclose(file) } }
+
+    private func write(_ line: some Encodable) throws(RecordingError) {
+        func stop(_ reason: String) -> RecordingError {
+            close()
+            return RecordingError(description: "the recording to \(path) has ended: \(reason)")
+        }
+        let json = JSONEncoder()
+        // The same order in every line lets gzip find the repeats.
+        json.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        guard let data = try? json.encode(line) + [UInt8(ascii: "\n")] else { throw stop("a figure is no number") }
+        let written = data.withUnsafeBytes { gzwrite(file, $0.baseAddress, UInt32(clamping: $0.count)) }
+        guard written == data.count, gzflush(file, Z_SYNC_FLUSH) == Z_OK else {
+            throw stop(String(cString: strerror(errno)))
+        }
+        if gzoffset(file) >= limit { throw stop("it has reached its limit of \(Figures.bytes(limit))") }
+    }
+}
+
+/// A recording that was read from a file.
+package struct Recording: Sendable {
+    /// No recording within its limit is as long: the file is not one.
+    private static let maxLineLength = 64 << 20
+
+    package let broker: String
+    package let past: StateHistory
+    package let events: [LoggedEvent]
+    /// Whether the file ends before the recording was closed.
+    package let isCutOff: Bool
+
+    /// Reads a file, up to the cut if it was cut off.
+    /// - Throws: If it cannot be read, is damaged, has another format or a newer version, or has no moment.
+    package init(path: String) throws(RecordingError) {
+        var (decoder, head, number) = (RecordingDecoder(), RecordingLine.Head?.none, 0)
+        let foreign = RecordingError(description: "\(path) is no recording of Warren; make one with 'warren record'")
+        isCutOff = try Self.readLines(path) { line throws(RecordingError) in
+            number += 1
+            guard head != nil else {
+                head = try? JSONDecoder().decode(RecordingLine.Head.self, from: line)
+                guard let head, head.format == RecordingLine.Head.format else { throw foreign }
+                guard head.version > RecordingLine.Head.version else { return }
+                throw RecordingError(description: "\(path) has version \(head.version); it needs a newer Warren")
+            }
+            guard let read = try? JSONDecoder().decode(RecordingLine.self, from: line) else {
+                throw RecordingError(
+                    description: "\(path) is damaged in line \(number); the lines before it can be replayed")
+            }
+            decoder.add(read)
+        }
+        guard let head else { throw foreign }
+        guard !decoder.moments.isEmpty else {
+            throw RecordingError(description: "\(path) is empty: the recording ended before the broker answered")
+        }
+        (broker, past, events) = (head.broker, StateHistory(decoder.moments), decoder.events)
+    }
+
+    /// Passes on each whole line. Returns whether the file is cut off.
+    static func readLines(_ path: String, _ take: (Data) throws(RecordingError) -> Void) throws(RecordingError) -> Bool
+    {
+        guard let file = gzopen(path, "rb") else {
+            throw RecordingError(description: "cannot read \(path): \(String(cString: strerror(errno)))")
+        }
+        defer { gzclose(file) }
+        var (buffer, line) = ([UInt8](repeating: 0, count: 1 << 16), Data())
+        while case let count = Int(gzread(file, &buffer, UInt32(buffer.count))), count > 0 {
+            var rest = buffer[..<count]
+            while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
+                try take(line + rest[..<end])
+                (line, rest) = (Data(), rest[(end + 1)...])
+            }
+            line += rest
+            guard line.count < maxLineLength else {
+                throw RecordingError(description: "\(path) is no recording of Warren")
+            }
+        }
+        var code = Z_OK
+        gzerror(file, &code)
+        if code == Z_ERRNO {
+            throw RecordingError(description: "cannot read \(path): \(String(cString: strerror(errno)))")
+        }
+        guard code == Z_OK || code == Z_BUF_ERROR else {
+            throw RecordingError(description: "\(path) is damaged: its compressed data is not valid")
+        }
+        return code == Z_BUF_ERROR || !line.isEmpty
+    }
+}

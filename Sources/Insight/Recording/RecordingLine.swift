@@ -1,0 +1,246 @@
+import Foundation
+import WarrenDiagnosis
+import WarrenDrillModel
+import WarrenManagementModel
+import WarrenMonitor
+
+/// One line of a recording: what has changed since the line before. Times are milliseconds of the monitor.
+///
+/// Only what is named here gets into a file, so no message and no login can.
+struct RecordingLine: Codable {
+    /// The first line of a file.
+    struct Head: Codable {
+        static let format = "warren recording"
+        static let version = 1
+
+        var format = Self.format
+        var version = Self.version
+        /// The name of the broker.
+        var broker: String
+    }
+
+    /// A sample of the monitor.
+    struct Part<Value: Codable & Sendable & Equatable>: Codable, Equatable {
+        var value: Value?
+        var at: Double?
+        var every: Double
+        var stale: Bool
+
+        init(_ sample: Sample<Value>) {
+            (value, stale) = (sample.value, sample.isStale)
+            (at, every) = (sample.sampledAt?.wholeMilliseconds, sample.interval.wholeMilliseconds)
+        }
+
+        var sample: Sample<Value> {
+            var sample = Sample(
+                value: value, sampledAt: at.map(Duration.init(recorded:)), isStale: stale,
+                error: value == nil ? .notRecorded : nil)
+            sample.interval = max(Duration(recorded: every), PollingLimits.embeddedTimelineInterval)
+            return sample
+        }
+    }
+
+    /// The endpoint in use.
+    struct Source: Codable, Equatable {
+        var address, product, version, status: String
+        var listsAllNodes, injectsFaults, recordsTimeline: Bool
+        var vhost: String?
+        /// Seconds since 1970 at time 0.
+        var wallClock: Double
+    }
+
+    var time: Double
+    var source: Source?
+    var overview: Part<Overview>?
+    var nodes: Part<[NodeInfo]>?
+    /// Its items are the numbers of the rows.
+    var queues: Part<Page<Int>>?
+    /// The rows whose queues are new or have other settings, and those that have other figures, by their numbers.
+    var shapes: [Int: QueueInfo]?
+    var figures: [Int: [Double?]]?
+    var depthsAt: Double?
+    var exchanges: Part<Page<ExchangeInfo>>?
+    var channels: Part<Page<ChannelInfo>>?
+    var connections: Part<Page<ConnectionInfo>>?
+    var wiring: Part<Wiring>?
+    var faults: Part<FaultState>?
+    var leadership: Part<[QueueLeadership]>?
+    var cluster: [ClusterNode]?
+    /// The rest of what is known of the cluster.
+    var network: Cluster?
+    /// These two are for other programs. A replay does not read them.
+    var sides: [[String]]?
+    var signals: [NodeSignal]?
+    var probe: ProbeReading?
+    var timeline: ClusterTimeline?
+    var precision: Double?
+    var events: [LoggedEvent]?
+    var problems: ProblemLog?
+}
+
+/// Turns moments into lines.
+struct RecordingEncoder {
+    private var last: Moment?
+    private var rows: [QueueID: (number: Int, record: QueueRecord)] = [:]
+    private var order: [Int] = []
+    private var lastNumber = 0
+    /// The state whose problems were written last.
+    private var diagnosed: (time: Duration, count: Int, revision: Int)?
+
+    mutating func line(for moment: Moment) -> RecordingLine {
+        let (state, old) = (moment.state, last?.state)
+        func changed<Value: Equatable>(_ read: (MonitorState) -> Value) -> Value? {
+            old.map(read) == read(state) ? nil : read(state)
+        }
+        var line = RecordingLine(time: state.time.wholeMilliseconds)
+        line.source = changed(RecordingLine.Source.init)
+        (line.overview, line.nodes) = (changed { .init($0.overview) }, changed { .init($0.nodes) })
+        (line.exchanges, line.channels) = (changed { .init($0.exchanges) }, changed { .init($0.channels) })
+        line.connections = changed { .init($0.connections.map(Self.withoutProperties)) }
+        (line.wiring, line.faults) = (changed { .init($0[.wiring]) }, changed { .init($0.faults) })
+        line.leadership = changed { .init($0.leadership) }
+        line.network = changed { state in
+            var network = state.cluster
+            network.nodes = []
+            return network
+        }
+        (line.cluster, line.sides) = (changed(\.cluster.nodes), changed(\.cluster.sides))
+        line.signals = state.signals.filter {
+            old?.signals.contains($0) != true && $0.to >= old?.time.wholeMilliseconds ?? 0
+        }
+        (line.probe, line.depthsAt) = (changed(\.probe) ?? nil, state.depthsReadAt?.wholeMilliseconds)
+        (line.timeline, line.precision) = (moment.timeline, changed(\.clusterLog.precision))
+        addQueues(of: moment, to: &line)
+        // The more problems there are, the less often their figures are written.
+        let (count, revision) = (state.problems.open.count, state.problems.revision)
+        if diagnosed.map({
+            $0.revision != revision && ($0.count != count || state.time - $0.time >= .seconds(count / 10))
+        }) ?? true {
+            (line.problems, diagnosed) = (state.problems, (state.time, count, revision))
+        }
+        last = moment
+        return line
+    }
+
+    private mutating func addQueues(of moment: Moment, to line: inout RecordingLine) {
+        let (known, knownOrder) = (rows, order)
+        var (shapes, figures): ([Int: QueueInfo], [Int: [Double?]]) = ([:], [:])
+        rows = [:]
+        order = moment.queues.map { record in
+            let old = known[record.shape.queue.id]
+            if old == nil { lastNumber += 1 }
+            let number = old?.number ?? lastNumber
+            if old?.record.shape !== record.shape { shapes[number] = record.shape.queue }
+            if old?.record.figures != record.figures { figures[number] = record.figures }
+            rows[record.shape.queue.id] = (number, record)
+            return number
+        }
+        (line.shapes, line.figures) = (shapes.isEmpty ? nil : shapes, figures.isEmpty ? nil : figures)
+        guard order != knownOrder || moment.state.queues != last?.state.queues else { return }
+        line.queues = .init(moment.state.queues.map { $0.with(order) })
+    }
+
+    /// A client may put anything into its properties, so only its names are kept.
+    private static func withoutProperties(_ page: Page<ConnectionInfo>) -> Page<ConnectionInfo> {
+        page.with(
+            page.items.map { connection in
+                var connection = connection
+                connection.clientProperties = connection.clientProperties.filter {
+                    ["connection_name", "client_id", "product"].contains($0.key)
+                }
+                return connection
+            })
+    }
+}
+
+/// Turns lines into moments.
+struct RecordingDecoder {
+    private(set) var moments: [Moment] = []
+    private(set) var events: [LoggedEvent] = []
+    private var state = MonitorState(endpoints: [])
+    private var rows: [Int: QueueRecord] = [:]
+    private var order: [Int] = []
+    private var hasProblems = false
+
+    mutating func add(_ line: RecordingLine) {
+        events += line.events ?? []
+        guard let timeline = line.timeline else { return }
+        state.isRecorded = true
+        state.time = max(state.time, Duration(recorded: line.time))
+        line.source?.apply(to: &state)
+        func take<Value>(_ part: RecordingLine.Part<Value>?, _ path: WritableKeyPath<MonitorState, Sample<Value>>) {
+            if let part { state[keyPath: path] = part.sample }
+        }
+        take(line.overview, \.overview)
+        take(line.nodes, \.nodes)
+        take(line.exchanges, \.exchanges)
+        take(line.channels, \.channels)
+        take(line.connections, \.connections)
+        take(line.faults, \.faults)
+        take(line.leadership, \.leadership)
+        // A file of an earlier version has no problems.
+        hasProblems = hasProblems || line.problems != nil
+        state.problems =
+            line.problems
+            ?? (hasProblems ? state.problems : ProblemLog(nodes: state.nodes.value ?? [], at: state.time / .seconds(1)))
+        if let wiring = line.wiring { state[.wiring] = wiring.sample }
+        state.probe = line.probe ?? state.probe
+        let nodes = line.cluster ?? state.cluster.nodes
+        state.clusterLog.cluster = line.network ?? state.cluster
+        state.clusterLog.cluster.nodes = nodes
+        state.clusterLog.cluster.cutLinks.removeAll { $0.between.count != 2 }
+        state.clusterLog.cluster.unconfirmedLinks.removeAll { $0.count != 2 }
+        state.depthsReadAt = line.depthsAt.map(Duration.init(recorded:))
+        state.clusterLog.precision = min(max(line.precision ?? state.clusterLog.precision, 1), 1e6)
+        state.watched = timeline.queues.map { QueueID(vhost: $0.vhost, name: $0.name) }
+        (state.timeline.sampledAt, state.detail.error) = (state.time, .notRecorded)
+        if let page = line.queues {
+            (order, state.queues) = (page.value?.items ?? [], page.sample.map { $0.with([]) })
+        }
+        let known = rows
+        rows = [:]
+        let queues = order.compactMap { number -> QueueRecord? in
+            guard rows[number] == nil,
+                let shape = line.shapes?[number].map(QueueRecord.Shape.init) ?? known[number]?.shape
+            else { return nil }
+            rows[number] = QueueRecord(shape: shape, figures: line.figures?[number] ?? known[number]?.figures ?? [])
+            return rows[number]
+        }
+        moments.append(Moment(state: state, queues: queues, timeline: timeline))
+    }
+}
+
+extension RecordingLine.Source {
+    fileprivate init(_ state: MonitorState) {
+        let broker = state.capabilities
+        (address, product, version) = (state.endpoint, broker?.product.name ?? "", broker?.version ?? "")
+        status = state.status == .live ? "live" : state.status == .stale ? "stale" : "unreachable"
+        (listsAllNodes, injectsFaults) = (broker?.listsAllNodes == true, state.injectsFaults)
+        (recordsTimeline, vhost, wallClock) = (state.recordsTimeline, state.listedQueues.vhost, state.wallClock)
+    }
+
+    fileprivate func apply(to state: inout MonitorState) {
+        let known: [EndpointCapabilities.Product] = [.rabbitMQ, .lavinMQ, .warren]
+        state.capabilities = EndpointCapabilities(
+            product: known.first { $0.name == product } ?? .other(product), version: version,
+            listsAllNodes: listsAllNodes, injectsFaults: injectsFaults, recordsTimeline: recordsTimeline)
+        state.status =
+            ["live": .live, "stale": .stale][status] ?? .unreachable(.unreachable(address, reason: "as recorded"))
+        (state.endpoint, state.wallClock) = (address, min(max(wallClock, 0), 1e11))
+        (state.listedQueues.vhost, state.wantedQueues.vhost) = (vhost, vhost)
+    }
+}
+
+extension Page {
+    /// The page with other items, and the same totals.
+    fileprivate func with<Other>(_ items: [Other]) -> Page<Other> {
+        var other = Page<Other>(
+            items: items, page: page, pageSize: pageSize, filteredCount: filteredCount, totalCount: totalCount)
+        other.itemCount = items.isEmpty ? itemCount : items.count
+        return other
+    }
+}
+
+extension Duration {
+    fileprivate var wholeMilliseconds: Double { (self / .milliseconds(1)).rounded() }
+}

@@ -1,0 +1,34 @@
+/// The state of a node.
+package enum NodeState: String, Hashable, Sendable, Codable {
+    /// It runs and serves.
+    case running
+    /// It runs but cannot reach a majority, so it serves no clients.
+    case minority
+    /// It starts, and has not caught up.
+    case starting
+    /// It is frozen until `resume`.
+    case paused
+    /// It is dead, and is known to have crashed.
+    case crashed
+    /// It does not run or cannot be reached; the cause is unknown.
+    case down
+    /// The node does not answer, but its connections are open: it is frozen, or its machine or network is gone.
+    case silent
+    /// It answers the console, but does not reach a majority of the nodes. Its clients stay connected and wait.
+    case cutOff = "cut off"
+    /// It runs in maintenance mode: it takes no clients, and its members of quorum queues are stopped.
+    case draining
+    /// It was stopped on purpose: in order, or in maintenance mode.
+    case stopped
+    /// It answers as a cluster of its own, as after a start with an empty data directory.
+    case stray
+    /// It is connected to the others, but its members of quorum queues do not run. It may be a stray one.
+    case degraded
+    /// No recent answer tells.
+    case unknown
+
+    /// Whether its queues without replicas are known to work.
+    package var isServing: Bool { self == .running || self == .draining }
+    /// Whether they are known not to. For some states neither is known.
+    package var isAway: Bool { !isServing && self != .degraded && self != .unknown }
+}
