@@ -46,8 +46,8 @@ let insight: [Target] = [
         "Insight/Recording",
         ["Basics", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "POSIX", "CWarrenZlib"], flags: small),
     module(
-        "Insight/Changes",
-        ["Audit", "Basics", "Config", "ManagementModel", "Monitor", "POSIX", "Terminal", "Topology"], flags: small),
+        "Insight/Changes", ["Audit", "Basics", "Config", "ManagementModel", "Monitor", "POSIX", "Topology"],
+        flags: small),
     module("Insight/Monitor", ["Diagnosis", "DrillModel", "ManagementModel", "Pattern"]),
     module("Insight/Diagnosis", ["Basics", "ManagementModel", "Topology"], flags: small),
     module("Insight/Audit", ["DrillModel", "ManagementModel", "Pattern", "Topology"], flags: small),

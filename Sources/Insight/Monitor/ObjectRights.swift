@@ -51,7 +51,7 @@ package struct ObjectRights: Hashable, Sendable {
         let (configure, write, read) = (rule(permission.configure), rule(permission.write), rule(permission.read))
         let ofQueues = queues.sorted { $0.name < $1.name }.map { queue in
             let (name, mayRead) = (queue.name, read(queue.name))
-            let isStream = queue.type == .stream || queue.arguments["x-queue-type"] == "stream"
+            let isStream = queue.type.map { $0 == .stream } ?? (queue.arguments["x-queue-type"] == "stream")
             let answers: [Operation: Answer] = [
                 .declare: name.hasPrefix("amq.") ? .never : configure(name), .consume: mayRead,
                 .purge: isStream && broker.product != .lavinMQ ? .never : mayRead, .bindTo: write(name),

@@ -33,7 +33,7 @@ func unlocking() {
     #expect(!lock.isClosed(at: .seconds(1_799)))
 }
 
-@Test("the gate lets nothing through that is read-only or locked, and says why")
+@Test("the write guard lets nothing through that is read-only or locked, and says why")
 func writeGuard() {
     var lock = Lock(name: "mq-1", isLoopback: false)
     #expect(WriteGuard(isReadOnly: true, lock: .open).refusal(at: .zero)?.contains("read-only") == true)

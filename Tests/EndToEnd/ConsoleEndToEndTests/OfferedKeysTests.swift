@@ -33,7 +33,7 @@ struct OfferedKeysTests {
         let headless = try HeadlessConsole(try #require(broker.managementURL), mover: MessageMover { () in [uri] })
         var walk = Walk(headless: headless, uri: broker.uri)
         do {
-            try await walk.visitAll(types)
+            try await walk.visitAll(types.map(QueueType.init(rawValue:)))
         } catch {
             await headless.close()
             throw error

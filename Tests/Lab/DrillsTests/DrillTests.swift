@@ -192,7 +192,7 @@ struct DrillTests {
         #expect(report.checks.isEmpty && report.problems.first?.contains("lead to the same node") == true)
     }
 
-    @Test("the books count a confirmed message without a delivery as lost, and a second delivery once")
+    @Test("the ledger counts a confirmed message without a delivery as lost, and a second delivery once")
     func ledger() {
         var ledger = Traffic.Ledger()
         for number in ledger.newNumbers(4).dropLast() { ledger.confirm(number, at: .now) }

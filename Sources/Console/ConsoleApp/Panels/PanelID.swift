@@ -3,7 +3,7 @@ import WarrenTerminal
 
 /// Names a panel, and leads to its type.
 package struct PanelID: Hashable, Sendable, CustomStringConvertible {
-    /// Every panel, in the order of the tabs. A new panel needs no other change outside its own files.
+    /// Every panel, in the order of the tabs. One that a replay can show is also named in `isRecorded`.
     package static let all: [PanelID] = [
         .overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .policies, .consumers,
         .users, .permissions, .vhosts, .parameters, .definitions, .contexts, .streams, .messages, .shovels,

@@ -1,6 +1,5 @@
 import WarrenBasics
 package import WarrenManagementModel
-import WarrenTerminal
 
 /// The differences between a broker and a source of definitions. An import sends these differences and nothing else.
 package struct DefinitionsComparison: Hashable, Sendable {

@@ -2,22 +2,22 @@ package import WarrenManagementModel
 
 /// A failure that a cluster had to recover from: a node went down, a link was cut, or a leader or a majority was lost.
 package struct Incident: Hashable, Sendable {
-    /// The first event of the loss.
+    /// The first event of the incident.
     package var cause: ClusterTimeline.Event
 
-    /// When the loss began, or was seen, milliseconds.
+    /// When the incident began, or was seen, milliseconds.
     package var at: Double { cause.at }
-    /// The earliest time at which the loss may have begun.
+    /// The earliest time at which the incident may have begun.
     package var earliest: Double { cause.earliest }
 
-    /// Causes closer than this count as one loss, milliseconds: isolating a node cuts each of its links.
+    /// Causes closer than this count as one incident, milliseconds: isolating a node cuts each of its links.
     static let sameCauseSpan = 100.0
-    /// A leader or a majority that is lost within this time after a loss is a consequence of that loss, milliseconds.
+    /// A leader or a majority that is lost within this time after an incident is a consequence of that incident, milliseconds.
     package static let consequenceSpan = 5_000.0
-    /// The confirms of this time before a loss belong to it, and so does a pause that begins within `reach` after it.
+    /// The confirms of this time before an incident belong to it, and so does a pause that begins within `reach` after it.
     package static let (lead, reach) = (500.0, 1_500.0)
 
-    /// A repair that ends within this time after a loss is shown in one picture with the loss, milliseconds.
+    /// A repair that ends within this time after an incident is shown in one picture with the incident, milliseconds.
     package static let repairSpan = 20_000.0
 
     /// Whether a leader on a node was lost shortly before a time.
@@ -27,7 +27,7 @@ package struct Incident: Hashable, Sendable {
 }
 
 extension ClusterLog {
-    /// The time from the first to the last event of the newest repair after a loss, such as a restart; nil if nothing
+    /// The time from the first to the last event of the newest repair after an incident, such as a restart; nil if nothing
     /// was repaired yet.
     package func repair(after incident: Incident) -> ClosedRange<Double>? {
         let repairs = events.filter { $0.at > incident.at && [.nodeUp, .nodeServing, .healed].contains($0.kind) }
@@ -37,12 +37,12 @@ extension ClusterLog {
     }
 
     /// The queue whose leader and followers are shown unless the user chooses one: the replicated queue watched
-    /// longest. For a queue watched only since a loss, the earlier time is unknown.
+    /// longest. For a queue watched only since an incident, the earlier time is unknown.
     package var defaultFocus: Queue? {
         queues.filter(\.isReplicated).min { knownSince($0) ?? 0 < knownSince($1) ?? 0 } ?? queues.first
     }
 
-    /// Whether a queue is down, or was down after a loss: no member could take over.
+    /// Whether a queue is down, or was down after an incident: no member could take over.
     package func wasDown(_ queue: Queue, after incident: Incident?) -> Bool {
         if queue.leader == nil, !queue.isReplicated, !queue.isLeaderUnknown(at: now) { return true }
         guard let incident else { return false }
@@ -57,7 +57,7 @@ extension ClusterLog {
             switch event.kind {
             case .nodeDown where incidents.last?.isOfLeader(event.node, before: event.at) == true:
                 // Polls may show the new leader before they show that the old leader's node is down: this is the same
-                // loss.
+                // incident.
                 lastCause = event.at
             case .nodeDown, .cut:
                 if event.at - lastCause > Incident.sameCauseSpan { incidents.append(Incident(cause: event)) }

@@ -1,10 +1,10 @@
 import WarrenManagementModel
 
-/// How long a queue confirmed nothing around a loss: from the last confirm before to the first one after.
+/// How long a queue confirmed nothing around an incident: from the last confirm before to the first one after.
 package enum Outage: Hashable, Sendable {
-    /// Confirms are not measured here, or were not recorded around the loss.
+    /// Confirms are not measured here, or were not recorded around the incident.
     case notMeasured
-    /// The queue had no confirms before the loss, so an outage cannot be measured.
+    /// The queue had no confirms before the incident, so an outage cannot be measured.
     case idle
     /// No pause was longer than usual for this queue.
     case none
@@ -35,15 +35,15 @@ package enum Outage: Hashable, Sendable {
 }
 
 extension ClusterLog.Queue {
-    /// The time before the loss in which the usual pause is measured, milliseconds.
+    /// The time before the incident in which the usual pause is measured, milliseconds.
     private static let baselineSpan = 5_000.0
     /// Of the demo's pauses only the last so many count, because it publishes more often shortly before a fault.
     private static let demoPauses = 100
-    /// A pause that begins more than this after the loss has another cause, milliseconds.
+    /// A pause that begins more than this after the incident has another cause, milliseconds.
     private static let reach = Incident.reach
 
-    /// The outage that a loss caused. `floor`: confirms before this time are ignored, because they belong to the
-    /// previous loss.
+    /// The outage that an incident caused. `floor`: confirms before this time are ignored, because they belong to the
+    /// previous incident.
     package func outage(of incident: Incident, now: Double, notBefore floor: Double = -.infinity, isDemo: Bool)
         -> Outage
     {

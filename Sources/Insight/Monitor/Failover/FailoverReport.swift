@@ -1,7 +1,7 @@
 package import WarrenDiagnosis
 package import WarrenManagementModel
 
-/// The newest loss as data for other programs: each watched queue with its outage, and what is still safe.
+/// The newest incident as data for other programs: each watched queue with its outage, and what is still safe.
 package struct FailoverReport: Hashable, Sendable, Codable {
     /// A watched queue.
     package struct Queue: Hashable, Sendable, Codable {
@@ -32,7 +32,7 @@ package struct FailoverReport: Hashable, Sendable, Codable {
 
     /// The nodes that do not serve clients now, including nodes that were down before the first poll.
     package var down: [String]
-    /// The event that began the newest loss; nil if none was recorded. The first poll cannot show a loss, only the
+    /// The event that began the newest incident; nil if none was recorded. The first poll cannot show an incident, only the
     /// nodes that are ``down``.
     package var incident: ClusterTimeline.Event?
     /// The precision of the times, milliseconds.
@@ -49,7 +49,7 @@ package struct FailoverReport: Hashable, Sendable, Codable {
         case stillSafe = "still_safe"
     }
 
-    /// Creates a report of the newest loss in a recording.
+    /// Creates a report of the newest incident in a recording.
     package init(_ recording: ClusterLog) {
         let timeline = FailoverTimeline(recording, width: 1)
         incident = timeline.incident?.cause

@@ -1,7 +1,7 @@
 package import WarrenDiagnosis
 package import WarrenManagementModel
 
-/// The timeline of a loss for the screen: the state of each node, the confirms and the outage of each watched queue,
+/// The timeline of an incident for the screen: the state of each node, the confirms and the outage of each watched queue,
 /// and the events. Computed from a recording alone, without requests.
 ///
 /// ```swift
@@ -25,14 +25,14 @@ package struct FailoverTimeline: Hashable, Sendable {
         package var confirms: [Int?]
         /// How long the queue confirmed nothing.
         package var outage: Outage
-        /// The cells in which nothing was confirmed because of the loss.
+        /// The cells in which nothing was confirmed because of the incident.
         package var gap: Range<Int>?
         /// For each cell, whether the queue had no leader; nil if that is unknown, and for a cell in the future.
         package var leaderless: [Bool?]
-        /// How long the queue had no leader after the loss, as far as polls show; nil if its confirms are measured,
+        /// How long the queue had no leader after the incident, as far as polls show; nil if its confirms are measured,
         /// which are more exact.
         package var leaderlessTime: Span?
-        /// Whether the queue is down, or was down after the loss: no member could take over.
+        /// Whether the queue is down, or was down after the incident: no member could take over.
         package var wasDown = false
         /// For how long; nil if the queue was not down, or if no event tells since when.
         package var downTime: Span?
@@ -51,7 +51,7 @@ package struct FailoverTimeline: Hashable, Sendable {
 
     /// An event as text.
     package struct EventLine: Hashable, Sendable {
-        /// Time relative to the loss, or to now if there is no loss, milliseconds.
+        /// Time relative to the incident, or to now if there is no incident, milliseconds.
         package var offset: Double
         /// The node or queue that the event is about.
         package var subject: String
@@ -63,9 +63,9 @@ package struct FailoverTimeline: Hashable, Sendable {
 
     /// The time range that is shown.
     package var window: FailoverWindow
-    /// The chosen loss, or the newest one; nil if there was none.
+    /// The chosen incident, or the newest one; nil if there was none.
     package var incident: Incident?
-    /// Whether the window ends now, instead of showing the time around the loss.
+    /// Whether the window ends now, instead of showing the time around the incident.
     package var isLive: Bool
     /// One lane for each node.
     package var lanes: [NodeLane]
@@ -73,12 +73,12 @@ package struct FailoverTimeline: Hashable, Sendable {
     package var focus: QueueID?
     /// The watched queues.
     package var queues: [QueueLine]
-    /// The events. Around a loss from shortly before the loss on, oldest first; in a live window newest first, because the
+    /// The events. Around an incident from shortly before the incident on, oldest first; in a live window newest first, because the
     /// reader looks for the newest.
     package var events: [EventLine]
     /// The counts of Warren's own clients; nil if none run.
     package var clients: ClusterTimeline.Clients?
-    /// Wall-clock time of the loss, or of now if there is no loss; seconds since 1970.
+    /// Wall-clock time of the incident, or of now if there is no incident; seconds since 1970.
     package var wallClock: Double
     /// The time of the newest answer.
     package var now: Double
@@ -88,10 +88,10 @@ package struct FailoverTimeline: Hashable, Sendable {
     /// Whether every watched queue confirms again.
     package var hasRecovered: Bool { queues.allSatisfy(\.outage.isOver) }
 
-    /// Creates a timeline of `width` cells. `incident`: the loss to show, by default the newest. `isLive`: shows the last
+    /// Creates a timeline of `width` cells. `incident`: the incident to show, by default the newest. `isLive`: shows the last
     /// seconds instead. `focus`: the queue that the lanes show, by default the replicated queue watched longest.
     /// `shift`: moves the window later, or earlier if negative, milliseconds. `showsRepair`: the window takes in a
-    /// repair after the loss, or shows the repair alone if it came much later.
+    /// repair after the incident, or shows the repair alone if it came much later.
     package init(
         _ recording: ClusterLog, width: Int, incident chosen: Incident? = nil, isLive: Bool = false,
         focus wanted: QueueID? = nil, shift: Double = 0, showsRepair: Bool = false

@@ -2,13 +2,13 @@ import WarrenDiagnosis
 
 /// The time range that a timeline shows, divided into cells.
 package struct FailoverWindow: Hashable, Sendable {
-    /// How much is shown before a loss, milliseconds.
+    /// How much is shown before an incident, milliseconds.
     package static let before = Incident.lead
-    /// How much is shown after the loss.
+    /// How much is shown after the incident.
     package static let after = Incident.reach
     /// The possible widths of a cell, milliseconds.
     static let zooms = [10.0, 20, 30, 50, 100, 200, 500, 1_000, 2_000, 5_000]
-    /// The part of the width before the loss.
+    /// The part of the width before the incident.
     private static let shareBefore = 0.3
 
     /// Time of the beginning of the first cell.
@@ -17,7 +17,7 @@ package struct FailoverWindow: Hashable, Sendable {
     package var cell: Double
     /// How many cells.
     package var count: Int
-    /// The time labelled 0: the loss, or now.
+    /// The time labelled 0: the incident, or now.
     package var origin: Double
 
     /// The end of the last cell.
@@ -32,7 +32,7 @@ package struct FailoverWindow: Hashable, Sendable {
         return Int((time - start) / cell)
     }
 
-    /// A window around a loss that shows an outage of `outage` milliseconds and the time after it. Cells are not
+    /// A window around an incident that shows an outage of `outage` milliseconds and the time after it. Cells are not
     /// narrower than `precision`, up to 1 s.
     init(around incident: Double, outage: Double, count: Int, precision: Double) {
         let count = max(1, count)

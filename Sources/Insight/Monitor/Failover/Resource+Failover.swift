@@ -16,7 +16,7 @@ extension Resource {
         }
     }
 
-    /// The timeline of the cluster with the confirms of the watched queues. Polled on every panel, so that a loss is
+    /// The timeline of the cluster with the confirms of the watched queues. Polled on every panel, so that an incident is
     /// noticed, and independent of the user's interval, because people watch the timeline live.
     package static let timeline: Resource = Resource(
         "timeline", sample: \.timeline.outline, isSupported: \.recordsTimeline,

@@ -1,7 +1,7 @@
 import WarrenDiagnosis
 package import WarrenManagementModel
 
-/// Chooses the queues that are watched. Queues hit by the last loss come first, then the user's choice. If the user
+/// Chooses the queues that are watched. Queues hit by the last incident come first, then the user's choice. If the user
 /// chose none, the replicated queues with the most traffic follow, and some classic ones. A queue that the user added
 /// always keeps its place.
 struct WatchList: Hashable, Sendable {
@@ -19,9 +19,9 @@ struct WatchList: Hashable, Sendable {
     private var chosen: [QueueID]?
     /// Queues that the user added to the list.
     private(set) var added: Set<QueueID> = []
-    /// Queues that the user removed: a loss does not bring them back.
+    /// Queues that the user removed: an incident does not bring them back.
     private var removed: Set<QueueID> = []
-    /// Queues that the last loss hit: those that are down, then those that lost their leader.
+    /// Queues that the last incident hit: those that are down, then those that lost their leader.
     private var hit: [QueueID] = []
     /// The leader of each queue while all nodes were up.
     private var leaders: [QueueID: String] = [:]
@@ -69,7 +69,7 @@ struct WatchList: Hashable, Sendable {
         return queues != before
     }
 
-    /// Finds the queues in a list that are hit by the nodes that are down. They stay first until the next loss.
+    /// Finds the queues in a list that are hit by the nodes that are down. They stay first until the next incident.
     mutating func findAffected(_ listed: [QueueInfo], down: Set<String>) {
         var lost: [QueueInfo] = []
         for place in listed.indices where listed[place].exclusive != true {

@@ -121,7 +121,7 @@ final class Traffic: Sendable {
             do {
                 try await work(nodes[place % nodes.count])
             } catch {
-                // Every error of a client means the same here: try the next node. The books show what was lost.
+                // Every error of a client means the same here: try the next node. The ledger shows what was lost.
                 place += 1
                 try? await Task.sleep(for: .milliseconds(20))
             }

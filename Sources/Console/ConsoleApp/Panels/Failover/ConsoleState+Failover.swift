@@ -27,7 +27,7 @@ extension ConsoleState {
 
     // MARK: Faults
 
-    /// The node for a fault: the selected one, or on the Failover panel the one that the loss hit.
+    /// The node for a fault: the selected one, or on the Failover panel the one that the incident hit.
     var faultTarget: String? {
         if let node = target(as: { .node($0.name) }) { return node.name }
         let incident = failover.frozen?.incident ?? monitor.clusterLog.incidents.last
@@ -72,7 +72,7 @@ extension ConsoleState {
         return panel == .failover ? [] : show(.failover)
     }
 
-    /// Announces a loss in a status message, unless the Failover panel is open.
+    /// Announces an incident in a status message, unless the Failover panel is open.
     mutating func followLoss() {
         let newest = monitor.clusterLog.incidents.last
         guard let announced = failover.announcedLoss else {
@@ -82,7 +82,7 @@ extension ConsoleState {
         // The recording began again and has another clock.
         if (newest?.at ?? -.infinity) < announced { failover.announcedLoss = newest?.at ?? -.infinity }
         guard let newest, past.shownTime == nil else { return }
-        // The consequences of a node's loss arrive in later answers: update the status message while it is on the
+        // The consequences of a node's incident arrive in later answers: update the status message while it is on the
         // screen.
         guard newest.at > announced || (failover.lossStatus != nil && status == failover.lossStatus) else { return }
         failover.announcedLoss = newest.at
@@ -96,7 +96,7 @@ extension ConsoleState {
         failover.lossStatus = line
     }
 
-    /// The text for a loss: the queues that it hit, or else the node.
+    /// The text for an incident: the queues that it hit, or else the node.
     private func words(of incident: Incident) -> String {
         let hit = monitor.clusterLog.events.filter { $0.at >= incident.at && $0.queue != nil }
         func names(_ kind: ClusterTimeline.Event.Kind) -> (text: String, count: Int)? {
@@ -160,7 +160,7 @@ extension ConsoleState {
         }
     }
 
-    /// Opens the object of the selected event. For a loss it shows the timeline around it.
+    /// Opens the object of the selected event. For an incident it shows the timeline around it.
     private mutating func openEvent() -> [Effect] {
         let events = failoverTimeline(panelSize).events
         guard !events.isEmpty else { return [] }

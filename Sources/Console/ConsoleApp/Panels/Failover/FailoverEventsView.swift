@@ -3,7 +3,7 @@ import WarrenManagementModel
 import WarrenMonitor
 import WarrenTerminal
 
-/// The events, one line each, with the time since the loss.
+/// The events, one line each, with the time since the incident.
 enum FailoverEventsView {
     static func draw(
         _ timeline: FailoverTimeline, _ layout: FailoverLayout, _ state: ConsoleState, _ canvas: inout Canvas

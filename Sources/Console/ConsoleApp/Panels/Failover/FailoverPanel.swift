@@ -66,14 +66,14 @@ struct FailoverPanel: BackgroundPanel {
     struct Frozen: Sendable {
         /// The recording at the time of freezing, continued since then.
         var recording: ClusterLog
-        /// The loss that it shows; nil for the last seconds before it froze.
+        /// The incident that it shows; nil for the last seconds before it froze.
         var incident: Incident?
         /// How far the window was moved, milliseconds; negative if earlier.
         var shift = 0.0
-        /// Whether it froze automatically, after it had shown the whole loss: then it follows a repair, and a new loss
+        /// Whether it froze automatically, after it had shown the whole incident: then it follows a repair, and a new incident
         /// or ``FailoverPanel/holdTime`` ends it.
         var isAutomatic: Bool
-        /// False if the user has asked for the loss itself.
+        /// False if the user has asked for the incident itself.
         var showsRepair = true
     }
 
@@ -86,7 +86,7 @@ struct FailoverPanel: BackgroundPanel {
 
     /// The nodes into which this console injected faults.
     var faultedNodes: Set<String> = []
-    /// Time of the newest loss that was announced, or that happened before the console started; nil before the first
+    /// Time of the newest incident that was announced, or that happened before the console started; nil before the first
     /// answer.
     var announcedLoss: Double?
     /// The status message that announced it.
@@ -99,9 +99,9 @@ struct FailoverPanel: BackgroundPanel {
     private var eventsTop = 0
 
     private(set) var frozen: Frozen?
-    /// Time of the loss that the user has left for the live view.
+    /// Time of the incident that the user has left for the live view.
     private var seenLoss: Double?
-    /// Time of the newest loss or repair, and since when its picture has rested on the screen.
+    /// Time of the newest incident or repair, and since when its picture has rested on the screen.
     private var rest: (change: Double, since: Duration)?
     /// Whether the picture of that change has had its time.
     private var hasExpired = false
@@ -109,7 +109,7 @@ struct FailoverPanel: BackgroundPanel {
     /// The recording that is drawn.
     func recording(_ monitor: MonitorState) -> ClusterLog { frozen?.recording ?? monitor.clusterLog }
 
-    /// The loss that is drawn unless a timeline is held; nil for live data.
+    /// The incident that is drawn unless a timeline is held; nil for live data.
     private func dueLoss(_ recording: ClusterLog) -> Incident? {
         recording.incidents.last.flatMap { $0.at == seenLoss || hasExpired ? nil : $0 }
     }
@@ -150,7 +150,7 @@ struct FailoverPanel: BackgroundPanel {
     // MARK: Updates
 
     /// Updates the panel from the monitor. A frozen timeline is continued; a moving one freezes once it has shown the
-    /// whole loss, so that its confirms are kept. `isAtRest`: the picture is on the screen, and the user is not busy
+    /// whole incident, so that its confirms are kept. `isAtRest`: the picture is on the screen, and the user is not busy
     /// with a dialog or the events.
     mutating func update(_ monitor: MonitorState, width: Int, at now: Duration, isAtRest: Bool) {
         let recording = monitor.clusterLog
@@ -179,7 +179,7 @@ struct FailoverPanel: BackgroundPanel {
         }
     }
 
-    /// An earlier state shows its last loss for as long as it has the confirms of that time.
+    /// An earlier state shows its last incident for as long as it has the confirms of that time.
     mutating func lookBack(_ monitor: MonitorState) {
         let recording = monitor.clusterLog
         (frozen, rest) = (nil, nil)
@@ -226,7 +226,7 @@ struct FailoverPanel: BackgroundPanel {
     /// How far back the window can be moved, milliseconds.
     private static let reach = Double(ClusterTimeline.secondsMax) * 1_000
 
-    /// Shows a loss.
+    /// Shows an incident.
     mutating func show(_ incident: Incident, _ monitor: MonitorState) {
         frozen = Frozen(recording: recording(monitor), incident: incident, isAutomatic: false, showsRepair: false)
     }

@@ -32,7 +32,7 @@ extension FailoverView {
         ]
     }
 
-    /// The watched queues by what the loss did to them.
+    /// The watched queues by what the incident did to them.
     private static func outages(_ timeline: FailoverTimeline) -> [Figure] {
         func figure(_ label: String, _ queues: [FailoverTimeline.QueueLine], _ role: ThemeRole, else none: String)
             -> Figure

@@ -4,7 +4,7 @@ import WarrenMonitor
 import WarrenRecording
 import WarrenTerminal
 
-/// Draws the timeline of a loss, to the hundredth of a second: leaders, confirms, events, and what is still safe.
+/// Draws the timeline of an incident, to the hundredth of a second: leaders, confirms, events, and what is still safe.
 enum FailoverView {
     static func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
         if let error = FailoverPanel.refusal(state), error.isRefusal {

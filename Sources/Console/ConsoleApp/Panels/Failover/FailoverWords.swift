@@ -23,7 +23,7 @@ enum FailoverWords {
             ? span(milliseconds) + "…" : tenths(milliseconds / 1_000) + " s…"
     }
 
-    /// The time after the loss, seconds: "+0.084", "-0.100", "+123.4".
+    /// The time after the incident, seconds: "+0.084", "-0.100", "+123.4".
     static func offset(_ milliseconds: Double, precision: Double) -> String {
         let sign = milliseconds < 0 ? "-" : "+"
         let value = abs(milliseconds)
@@ -38,7 +38,7 @@ enum FailoverWords {
         (line.event.notBefore == nil ? "" : "by ") + offset(line.offset, precision: precision)
     }
 
-    /// The time of a loss: "11:02:14.000", or "between 11:02:12 and 11:02:14" if it is not known better.
+    /// The time of an incident: "11:02:14.000", or "between 11:02:12 and 11:02:14" if it is not known better.
     static func clock(of incident: Incident, _ timeline: FailoverTimeline, offset: Duration) -> String {
         guard incident.earliest < incident.at else { return clock(timeline.wallClock, offset: offset) }
         // Whole seconds: the first rounded down, the last up.

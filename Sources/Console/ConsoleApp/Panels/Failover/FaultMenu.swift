@@ -14,7 +14,7 @@ struct FaultMenu: Dialog {
         var reason: String?
     }
 
-    /// Polled from the choice of a fault on, because the timeline must show the time before the loss too.
+    /// Polled from the choice of a fault on, because the timeline must show the time before the incident too.
     static let resources: Set<Resource> = [.timeline]
 
     let nodes: [ClusterNode]

@@ -13,7 +13,7 @@ import argparse, json, os, pathlib, statistics, subprocess, sys
 TICKS = os.sysconf("SC_CLK_TCK")
 HERE = pathlib.Path(__file__).resolve().parent
 PACKAGES = "/usr/share/gocode"
-PROGRAM = HERE.parents[1] / ".build" / "amqp091"
+PROGRAM = HERE.parents[4] / ".build" / "amqp091"
 
 
 def build():
