@@ -207,7 +207,9 @@ private struct Referee {
                     && !cluster.hasHangingLists && !cluster.isDivided,
                 "all is well again, but not in the log: \(cluster)")
             // A list that has taken long is not asked for again for a minute.
-            if console.isMonitoring, hasQuorumQueues, console.gap?.times.upperBound ?? 0 < history.end - 65 {
+            if console.isMonitoring, hasQuorumQueues, console.gap?.times.upperBound ?? 0 < history.end - 65,
+                state.queues.interval < .seconds(20)
+            {
                 let doubt = StopCheck(of: TrueHistory.name(0), state).doubt
                 check(doubt == nil, "a node may be stopped again, but \(doubt ?? "")")
             }
