@@ -90,7 +90,9 @@ def check(name, binary, broker, folder, programs, after, seconds):
 
 @pytest.mark.parametrize("release", ["3.13", "4.3"], indirect=True)
 def test_a_new_check_names_each_cause_and_raises_no_false_alarm(binary, new_rabbitmq, other_clients, release, tmp_path):
-    broker = new_rabbitmq(release, "--plugins", ",".join(f"rabbitmq_{name}" for name in PLUGINS)).start()
+    # Only `field` needs the other plugins, and two brokers cannot both have the port of MQTT.
+    plugins = PLUGINS if release == "4.3" else ["prometheus"]
+    broker = new_rabbitmq(release, "--plugins", ",".join(f"rabbitmq_{name}" for name in plugins)).start()
     programs = {"company": [], **({"field": []} if release == "4.3" else {}), "situations": []}
     check(f"rabbitmq-{release}", binary, broker, tmp_path, programs, after=240, seconds=60)
 
